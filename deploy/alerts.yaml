@@ -1,9 +1,11 @@
-# Alerting rules for Prometheus, which scrapes /metrics at the HTTP port of each node. The rules tell clusters apart by the
-# `job` label, so give each cluster a job of its own. docs/operating/monitoring.md has a runbook entry for each alert.
+# Alerting rules for Prometheus, which scrapes /metrics at the HTTP port of each node. The rules tell clusters apart by
+# the `job` label, so give each cluster a job of its own. docs/operating/monitoring.md has a runbook entry for each
+# alert.
 groups:
   - name: quorate-availability
     rules:
-      # This rule finds a cluster by the metrics that it used to report, so that it works whatever you have named the job.
+      # This rule finds a cluster by the metrics that it used to report, so that it works whatever you have named the
+      # job.
       - alert: QuorateClusterDown
         expr: count by (job) (last_over_time(quorate_service_up[1d])) unless on (job) quorate_service_up
         for: 1m

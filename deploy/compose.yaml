@@ -28,7 +28,8 @@ x-environment: &environment
 services:
   n1:
     <<: *member
-    # Found the cluster, which happens only if all three members are present and empty. Remove these two lines before you add more members.
+    # Found the cluster, which happens only if all three members are present and empty. Remove these two lines before
+    # you add more members.
     entrypoint: [sh, -c]
     command: ["quorate init && exec quorate serve"]
     environment:

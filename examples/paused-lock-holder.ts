@@ -1,9 +1,11 @@
-// The simulator pauses a lock holder until its lock has expired, and finds that it then overwrites the next holder's work.
+// The simulator pauses a lock holder until its lock has expired, and finds that it then overwrites the next holder's
+// work.
 //
 //     npm install quorate
 //     node paused-lock-holder.ts
 //
-// The report of the failure goes to standard error. To try more seeds on the corrected version, pass their number: 2000.
+// The report of the failure goes to standard error. To try more seeds on the corrected version, pass their
+// number: 2000.
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -16,7 +18,9 @@ type StorageRequest = { type: "read"; token?: number } | { type: "write"; number
 type StorageReply = number | "refused";
 type Storage = (request: StorageRequest) => Promise<StorageReply>;
 
-/** The bug: checking the lock is not enough, because the process can be paused at any point, also right after the check. */
+/**
+ * The bug: checking the lock is not enough, because the process can be paused at any point, also right after the check.
+ */
 async function issueUnfenced(lock: Lock, storage: Storage) {
   const last = await storage({ type: "read" });
   if (last === "refused") return;

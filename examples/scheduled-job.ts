@@ -1,4 +1,5 @@
-// A job that runs once per period, although the service has three instances, one of them shuts down, and a node crashes.
+// A job that runs once per period, although the service has three instances, one of them shuts down, and a node
+// crashes.
 //
 //     npm install quorate
 //     node scheduled-job.ts

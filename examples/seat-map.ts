@@ -1,4 +1,5 @@
-// No seat is sold twice, although customers book at different replicas and the leader stops: on Raft, Multi-Paxos and Zab.
+// No seat is sold twice, although customers book at different replicas and the leader stops: on Raft, Multi-Paxos and
+// Zab.
 //
 //     npm install quorate
 //     node seat-map.ts

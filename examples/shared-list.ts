@@ -1,5 +1,5 @@
-// Three processes find each other by gossip, and share a list without any server. One is killed and comes back, and all end with the
-// same list.
+// Three processes find each other by gossip, and share a list without any server. One is killed and comes back, and all
+// end with the same list.
 //
 //     npm install quorate
 //     node shared-list.ts

@@ -3,7 +3,8 @@
 //     npm install quorate
 //     node stale-cache.ts
 //
-// The report of the failure goes to standard error. To try more seeds on the corrected version, pass their number: 2000.
+// The report of the failure goes to standard error. To try more seeds on the corrected version, pass their
+// number: 2000.
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";

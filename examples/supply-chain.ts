@@ -1,5 +1,5 @@
-// Four organisations track a crate of coffee on a chain that they run together. One of their validators is killed on the
-// way, and anybody can still read the crate's whole history.
+// Four organisations track a crate of coffee on a chain that they run together. One of their validators is killed on
+// the way, and anybody can still read the crate's whole history.
 //
 //     npm install quorate viem @ethereumjs/vm@10 classic-level@3 secp256k1@5
 //     node supply-chain.ts

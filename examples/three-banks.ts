@@ -1,5 +1,6 @@
-// Three banks, each a process of its own, move money between them. The bank that coordinates a transfer is killed after the other two
-// have locked their accounts. With two-phase commit they have to wait for it. With three-phase commit and Paxos Commit they do not.
+// Three banks, each a process of its own, move money between them. The bank that coordinates a transfer is killed after
+// the other two have locked their accounts. With two-phase commit they have to wait for it. With three-phase commit and
+// Paxos Commit they do not.
 //
 //     npm install quorate
 //     node three-banks.ts
@@ -63,7 +64,8 @@ async function runBank({ protocol, name, members, folder }: Settings) {
     async onOutput(output) {
       const { tx } = output;
       if (output.type === "settle") {
-        // The same `settle` can arrive twice. The first removes the transfer from `prepared`, so the second adds nothing.
+        // The same `settle` can arrive twice. The first removes the transfer from `prepared`, so the second adds
+        // nothing.
         if (output.outcome === "committed") account.balance += account.prepared[tx] ?? 0;
         delete account.prepared[tx];
         booked.delete(tx);
@@ -118,7 +120,9 @@ async function lockedAfter(ms: number, banks: Bank[]) {
   }
 }
 
-/** Begins a transfer in which the coordinator pays 15 to each of the other two banks, and waits until those have voted. */
+/**
+ * Begins a transfer in which the coordinator pays 15 to each of the other two banks, and waits until those have voted.
+ */
 async function beginTransfer(coordinator: Bank, others: Bank[], isSlow: boolean) {
   const { tx } = await coordinator.ask({ type: "begin" });
   await coordinator.ask({ type: "book", tx, amount: -30, isSlow });

@@ -1,6 +1,6 @@
 /**
- * Gives the names in the guides' code their types, for the popups of `.vitepress/theme/hovers.mjs`. The compiler finds the types
- * in the same modules that the tests compile (decision 0086). The working directory must be the root.
+ * Gives the names in the guides' code their types, for the popups of `.vitepress/theme/hovers.mjs`. The compiler finds
+ * the types in the same modules that the tests compile (decision 0086). The working directory must be the root.
  */
 import path from "node:path";
 
@@ -87,7 +87,9 @@ function decorationOf(checker, name) {
   return { start: name.getStart(), end: name.end, properties };
 }
 
-/** Returns the symbol that has a name's docstring: that of an option for its key, and that of the export for an import. */
+/**
+ * Returns the symbol that has a name's docstring: that of an option for its key, and that of the export for an import.
+ */
 function symbolOf(checker, name) {
   const { parent } = name;
   const isKey = ts.isObjectLiteralExpression(parent.parent) && parent.name === name;

@@ -41,7 +41,10 @@ function processTerm(term) {
     : word;
 }
 
-/** Returns how many typing errors a word may have. One in a short word would turn "take" into "make", or "lock" into "look". */
+/**
+ * Returns how many typing errors a word may have. One in a short word would turn "take" into "make", or "lock" into
+ * "look".
+ */
 function typosIn(term) {
   return term.length > 5 ? 1 : 0;
 }

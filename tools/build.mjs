@@ -1,6 +1,7 @@
 /**
  * The one build of the product. `npm start`, the tests that start servers and the benchmarks run it from package/build,
- * and `npm run pack` copies it into the package. Decision 0050 gives the reasons. The working directory must be the root.
+ * and `npm run pack` copies it into the package. Decision 0050 gives the reasons. The working directory must be the
+ * root.
  */
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 

@@ -1,4 +1,6 @@
-/** Checks that each row of the table of guarantees has a command, and that each filter of a test command selects a file. */
+/**
+ * Checks that each row of the table of guarantees has a command, and that each filter of a test command selects a file.
+ */
 import { readFileSync } from "node:fs";
 
 import { jobsOf } from "./test-jobs.mjs";

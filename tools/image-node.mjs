@@ -1,6 +1,7 @@
 /**
  * Runs a command with the Node of our container image first on the PATH. The long tests, the tests with peers and the
- * benchmarks start this way, so that they show what an operator gets, and so that a peer that runs on Node has the same one.
+ * benchmarks start this way, so that they show what an operator gets, and so that a peer that runs on Node has the same
+ * one.
  *
  *     node tools/image-node.mjs COMMAND [ARGUMENT ...]
  *

@@ -1,5 +1,6 @@
 /**
- * `npm run pack`: makes one package, `quorate`, of all workspaces, for `npm install ./quorate-VERSION.tgz`. Needs a current build.
+ * `npm run pack`: makes one package, `quorate`, of all workspaces, for `npm install ./quorate-VERSION.tgz`. Needs a
+ * current build.
  *
  *     node tools/pack.mjs [--cached] [DIRECTORY FOR THE PACKAGE]
  *
@@ -115,7 +116,8 @@ function packedManifest() {
     bin: { quorate: "dist/quorate.js" },
     exports: {
       ...Object.fromEntries(exported),
-      // With the `declaration` option, the compiler must be able to name each type that it infers, such as a CRDT schema's.
+      // With the `declaration` option, the compiler must be able to name each type that it infers, such as a CRDT
+      // schema's.
       "./types/*.js": { types: "./types/*.d.ts" },
       "./package.json": "./package.json",
     },

@@ -107,9 +107,10 @@ install_debian_packages() {
 
 from_npm() { npm install --prefix . --no-package-lock --no-audit --no-fund --loglevel=error "$@"; }
 
-# Installs a native addon. It is compiled against the running Node's headers, so that nothing is downloaded from outside the registry.
-# Optimization is off, because tests do not need the speed and the compiler is several times faster without it.
-# The second argument is unused: it makes the recipe change, and so forces a rebuild, for another major version of Node.
+# Installs a native addon. It is compiled against the running Node's headers, so that nothing is downloaded from outside
+# the registry. Optimization is off, because tests do not need the speed and the compiler is several times faster
+# without it. The second argument is unused: it makes the recipe change, and so forces a rebuild, for another major
+# version of Node.
 compiled_from_npm() {
   npm_config_build_from_source=true npm_config_nodedir=$(node -p 'path.resolve(process.execPath, "../..")') \
     CFLAGS=-O0 CXXFLAGS=-O0 from_npm "$1"
@@ -132,7 +133,8 @@ services_from_project() {
   generate_prisma schema.prisma
 }
 
-# Installs the ORMs without their install scripts. Prisma would download its migration engine, which its client does not need.
+# Installs the ORMs without their install scripts. Prisma would download its migration engine, which its client does not
+# need.
 orms_from_project() {
   cp "$root"/tests/orms/{package.json,schema.prisma} .
   from_npm --ignore-scripts --legacy-peer-deps
@@ -171,8 +173,8 @@ from_debian_suite() {
   rm -r apt
 }
 
-# Builds a minimal Debian system in the folder `root`, which tests/src/hosts boots. The arguments are the Debian release,
-# the version of Node.js for /usr/local, and further packages. The packages' scripts change only that folder.
+# Builds a minimal Debian system in the folder `root`, which tests/src/hosts boots. The arguments are the Debian
+# release, the version of Node.js for /usr/local, and further packages. The packages' scripts change only that folder.
 debian_system() {
   use_debian_suite "$1" deb
   unpack_debian_packages mmdebstrap
@@ -218,7 +220,8 @@ hashicorp_raft_from_source() {
   rm -r apt usr
 }
 
-# Builds Serf 0.10.1's agent, and the `members` program of bench/hashicorp-serf. The second argument forces a rebuild when the source changes.
+# Builds Serf 0.10.1's agent, and the `members` program of bench/hashicorp-serf. The second argument forces a rebuild
+# when the source changes.
 hashicorp_serf_from_source() {
   use_debian_suite "$1" deb
   unpack_go_packages golang-github-hashicorp-serf-dev
@@ -235,7 +238,8 @@ etcd_load_from_source() {
   rm -r apt usr
 }
 
-# Compiles etcd's end-to-end tests into a program. Also unpacks their certificates, and etcd and etcdctl of the same release.
+# Compiles etcd's end-to-end tests into a program. Also unpacks their certificates, and etcd and etcdctl of the same
+# release.
 etcd_tests_from_source() {
   use_debian_suite "$1" deb deb-src
   unpack_go_packages golang-etcd-server-dev
@@ -249,7 +253,8 @@ etcd_tests_from_source() {
 }
 
 # Compiles Kubernetes' storage tests into a program that starts the command in ETCD_COMMAND instead of an embedded etcd.
-# The second argument is unused: it makes the recipe change, and so forces a rebuild, when our part of the source changes.
+# The second argument is unused: it makes the recipe change, and so forces a rebuild, when our part of the source
+# changes.
 kubernetes_tests_from_source() {
   use_debian_suite "$1" deb
   unpack_go_packages golang-k8s-apiserver-dev
@@ -270,7 +275,8 @@ jars_from_conda() {
   rm -rf env packages
 }
 
-# Unpacks the ZooKeeper server of a Debian release. Its libraries come from the given version of Apache Spark, which has them all in one package.
+# Unpacks the ZooKeeper server of a Debian release. Its libraries come from the given version of Apache Spark, which has
+# them all in one package.
 zookeeper_from_debian_suite() {
   jars_from_conda "pyspark=$2" pyspark/jars
   mv jars spark

@@ -1,6 +1,6 @@
 /**
- * Generates TypeScript from the .proto files, with `buf` and `protoc-gen-es`. With `--check`, fails if a generated file is
- * outdated.
+ * Generates TypeScript from the .proto files, with `buf` and `protoc-gen-es`. With `--check`, fails if a generated file
+ * is outdated.
  *
  *     npm run peers -- buf && node tools/protobuf.mjs
  *

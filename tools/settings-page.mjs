@@ -1,6 +1,6 @@
 /**
- * Writes `docs/reference/settings.md` from the tables of settings, or with `--print` prints it. Needs a build. It also writes the
- * names of the settings' variables for the clients, which are too small to load the tables.
+ * Writes `docs/reference/settings.md` from the tables of settings, or with `--print` prints it. Needs a build. It also
+ * writes the names of the settings' variables for the clients, which are too small to load the tables.
  */
 import { writeFileSync } from "node:fs";
 

@@ -51,7 +51,9 @@ async function install() {
   writeFileSync(stamp, wanted);
 }
 
-/** Runs the compiler, which checks the types and writes the unit tests' code. It prints each workspace that it works on. */
+/**
+ * Runs the compiler, which checks the types and writes the unit tests' code. It prints each workspace that it works on.
+ */
 async function compile() {
   let last;
   await run(process.execPath, ["node_modules/typescript/bin/tsc", "-b", "--verbose"], (line) => {

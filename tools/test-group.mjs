@@ -9,7 +9,8 @@ import { before, describe } from "node:test";
 
 const require = createRequire(import.meta.url);
 for (const file of process.argv.slice(2)) {
-  // The pool reads these lines to name the file in which a job hangs. They bypass the reporter, which a busy loop blocks.
+  // The pool reads these lines to name the file in which a job hangs. They bypass the reporter, which a busy loop
+  // blocks.
   const announce = () => void writeSync(1, `# running ${file}\n`);
   void describe(file, () => {
     announce();

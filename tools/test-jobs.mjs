@@ -33,8 +33,8 @@ const ZOOKEEPER_CLIENTS = ["zookeeper/zookeeper."];
  *   them by parts of their paths. A row with `files` lists its files instead.
  * - `env`: environment variables. The caller's own variables take precedence.
  * - `flags`: flags for Node.
- * - `prepare`: runs before the row's first job. It may resolve to `{ env, launch }`: more variables, and a function that
- *   turns Node's arguments into another command line.
+ * - `prepare`: runs before the row's first job. It may resolve to `{ env, launch }`: more variables, and a function
+ *   that turns Node's arguments into another command line.
  * - `isOnlyFiltered`: the row runs only if the caller gives a filter.
  *
  * The rows `quick`, `long` and `clients` have no filters, so every test file runs in one of them. The other rows repeat
@@ -100,7 +100,8 @@ const ROWS = {
       "/simulation/",
       "/simulate/",
       "apps/cli/dist/lab/",
-      // These need the native code of lmdb, which does not work under Wine, and of the bundler, which is installed for Linux.
+      // These need the native code of lmdb, which does not work under Wine, and of the bundler, which is installed for
+      // Linux.
       "values/lmdb-file.",
       "portable/browser.",
       // Wine cannot create junctions.
@@ -113,12 +114,14 @@ const ROWS = {
 };
 
 /**
- * These files run while no other job does. They keep the processor busy by themselves, and their members must answer each
- * other in real time. `upgrade-services` starts three nodes with six services each, which takes about 15 seconds of
- * processor time.
+ * These files run while no other job does. They keep the processor busy by themselves, and their members must answer
+ * each other in real time. `upgrade-services` starts three nodes with six services each, which takes about 15 seconds
+ * of processor time.
  */
 const ALONE = ["mesh/dist/rolling.", "serf/dist/many-agents.", "etcd/e2e/", "node/upgrade-services."];
-/** Quick test files share a process, so that modules are loaded and optimised once. This many at most go into one job. */
+/**
+ * Quick test files share a process, so that modules are loaded and optimised once. This many at most go into one job.
+ */
 const FILES_PER_JOB = 60;
 /** The duration that is assumed for a job without a recorded time. */
 const USUAL_SECONDS = 30;
@@ -234,7 +237,9 @@ function installSite() {
   execFileSync("npm", ["ci", "--prefix", "site", "--no-audit", "--no-fund", "--loglevel=error"], { stdio: "inherit" });
 }
 
-/** Runs the package's tests on the Node of this peer. It also comes first on the PATH, for the commands that they start. */
+/**
+ * Runs the package's tests on the Node of this peer. It also comes first on the PATH, for the commands that they start.
+ */
 function onNode(peer) {
   const prepare = async () => {
     const { peerFile } = await import("../testkit/dist/peers/installed.js");

@@ -89,7 +89,10 @@ export async function runJob(
   return { name, hasPassed, seconds, output, passed, skipped, failed: hasPassed ? 0 : Math.max(1, failed) };
 }
 
-/** Waits for a job's process. After `timeoutMs`, its process group gets SIGTERM, so that it can clean up, and then SIGKILL. */
+/**
+ * Waits for a job's process. After `timeoutMs`, its process group gets SIGTERM, so that it can clean up, and then
+ * SIGKILL.
+ */
 async function ended(child, timeoutMs) {
   const kill = (signal) => {
     try {

@@ -42,8 +42,8 @@ const jobs = longestFirst(shortestWithin(chosenJobs(), times, 60 * Number(option
 
 if (options.list) for (const { name } of jobs) console.log(name);
 else {
-  // With a filter, `npm test` also runs long tests. They start as many nodes with few seeds as with all, so they need as
-  // much of the processor as under `npm run test:long`.
+  // With a filter, `npm test` also runs long tests. They start as many nodes with few seeds as with all, so they need
+  // as much of the processor as under `npm run test:long`.
   const hasLongTests = command === "quick" && jobs.some(({ row }) => row.kind === "long");
   const results = await runJobs(jobs, {
     atOnce: availableParallelism() + EXTRA_JOBS[hasLongTests ? "long" : command],

@@ -47,8 +47,8 @@ jobs:
     # npm trusts only this environment, for which the owner can require an approval.
     environment: npm
     permissions:
-      # npm exchanges this token for a short-lived right to publish (trusted publishing). In a public repository, it also
-      # signs a statement of where the package was built (provenance).
+      # npm exchanges this token for a short-lived right to publish (trusted publishing). In a public repository, it
+      # also signs a statement of where the package was built (provenance).
       id-token: write
     steps:
       - uses: actions/download-artifact@v5

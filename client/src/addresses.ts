@@ -27,7 +27,10 @@ export interface Addresses {
   readonly isDefault?: boolean;
 }
 
-/** No address was given, and no cluster runs on this machine. That is a mistake and not an outage, so no call waits for it to pass. */
+/**
+ * No address was given, and no cluster runs on this machine. That is a mistake and not an outage, so no call waits for
+ * it to pass.
+ */
 export class NoCluster extends QuorateError {
   constructor() {
     const choices =
@@ -40,7 +43,8 @@ export class NoCluster extends QuorateError {
 /**
  * Parses one address, an array of addresses or a comma-separated list. Each address is `HOST:PORT`, with an optional
  * scheme such as `https://`. The default is `QUORATE_ENDPOINTS`, or else a cluster on this machine. With
- * `zookeeper://`, the port defaults to 2181 and a chroot path may follow. `postgres://`, a pool and `memory://` have forms of their own.
+ * `zookeeper://`, the port defaults to 2181 and a chroot path may follow. `postgres://`, a pool and `memory://` have
+ * forms of their own.
  * @throws TypeError if an address is invalid.
  */
 export function readAddresses(given: string | readonly string[] | PostgresPool | undefined): Addresses {

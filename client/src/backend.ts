@@ -1,6 +1,6 @@
 /**
- * The interface between the client and a backend (etcd, ZooKeeper, or a store in PostgreSQL or memory). The rest of the client is the same for
- * all of them.
+ * The interface between the client and a backend (etcd, ZooKeeper, or a store in PostgreSQL or memory). The rest of the
+ * client is the same for all of them.
  */
 
 import type { Limit } from "@quorate/calls";
@@ -114,8 +114,8 @@ export interface Session {
 }
 
 /**
- * A backend that stores keys. Every method throws a QuorateError if the backend does not execute the call. A method that is
- * given a `limit` sends no further request once that limit has been reached.
+ * A backend that stores keys. Every method throws a QuorateError if the backend does not execute the call. A method
+ * that is given a `limit` sends no further request once that limit has been reached.
  */
 export interface Backend {
   /** Whether {@link read} can return the state of an earlier revision. */
@@ -131,12 +131,12 @@ export interface Backend {
   /** Opens a session, which the client renews in the background. */
   openSession(ttlSeconds: number, limit?: Limit): Promise<Session>;
   /**
-   * Adds an entry at the end of a lock's queue, and keeps renewing it until its place is released. It resolves as soon as the entry
-   * exists, whether or not it holds the lock yet. Concurrent requests may join in any order. Nothing that the backend does for a
-   * place has to keep the process alive.
+   * Adds an entry at the end of a lock's queue, and keeps renewing it until its place is released. It resolves as soon
+   * as the entry exists, whether or not it holds the lock yet. Concurrent requests may join in any order. Nothing that
+   * the backend does for a place has to keep the process alive.
    * @returns Undefined if `ifFree` is set and the entry would have had to wait.
-   * @throws QuorateError `unavailable` or `lost` if another request may succeed. After any error, the backend sees to it that no
-   *   entry stays behind, even if the request reaches a server later.
+   * @throws QuorateError `unavailable` or `lost` if another request may succeed. After any error, the backend sees to
+   *   it that no entry stays behind, even if the request reaches a server later.
    */
   enqueue(request: LockRequest, onFailure: OnFailure): Promise<Place | undefined>;
   locks(names: Keys, limit?: Limit): Promise<readonly LockStatus[]>;
@@ -153,8 +153,8 @@ export interface Backend {
   /** Succeeds if the cluster is serving requests. It stops retrying once the signal has aborted. */
   ping(signal: AbortSignal): Promise<void>;
   /**
-   * Closes the connections, so that pending calls fail. A place that has not been released is neither released nor renewed. It
-   * expires, because work may still be running under its lock.
+   * Closes the connections, so that pending calls fail. A place that has not been released is neither released nor
+   * renewed. It expires, because work may still be running under its lock.
    */
   close(): Promise<void>;
 }

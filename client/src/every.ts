@@ -1,16 +1,16 @@
 /**
  * A distributed cron job, which runs once for each due time on one of several clients.
  *
- * Each client sleeps until a run is due, and then reads the record of the last run (job-record.ts). If nobody has claimed the run yet,
- * it tries the job's lock. The holder reads the record again, claims the run, runs the job, records the outcome and releases the lock.
- * No due time therefore runs twice, even if clocks differ.
+ * Each client sleeps until a run is due, and then reads the record of the last run (job-record.ts). If nobody has
+ * claimed the run yet, it tries the job's lock. The holder reads the record again, claims the run, runs the job,
+ * records the outcome and releases the lock. No due time therefore runs twice, even if clocks differ.
  *
- * The other clients go back to sleep. They do not wait in the lock's queue, because one that died there would hold up the job until its
- * entry had expired. While a run lasts, they try the lock now and then. Whoever gets it, and finds the run still claimed, knows that
- * it was interrupted.
+ * The other clients go back to sleep. They do not wait in the lock's queue, because one that died there would hold up
+ * the job until its entry had expired. While a run lasts, they try the lock now and then. Whoever gets it, and finds
+ * the run still claimed, knows that it was interrupted.
  *
- * A client may lose the lock after recording a run and before starting it, for example because the cluster was slow. Only that
- * client knows that the run never began, so it returns the run to the next holder.
+ * A client may lose the lock after recording a run and before starting it, for example because the cluster was slow.
+ * Only that client knows that the run never began, so it returns the run to the next holder.
  */
 
 import { atMost, hasCode, pause, type PauseOptions, QuorateError } from "@quorate/calls";
@@ -49,8 +49,8 @@ export interface EveryOptions extends Omit<LockOptions, "shared" | "signal" | "t
    */
   readonly repeatInterrupted?: boolean | undefined;
   /**
-   * The longest time that one run may take, in milliseconds. After that, its signal aborts, an error is logged, and its lock is
-   * released even if the work goes on. Such a run is not repeated. By default there is no limit.
+   * The longest time that one run may take, in milliseconds. After that, its signal aborts, an error is logged, and its
+   * lock is released even if the work goes on. Such a run is not repeated. By default there is no limit.
    */
   readonly maxRunMs?: number | undefined;
 }
@@ -59,11 +59,20 @@ export interface EveryOptions extends Omit<LockOptions, "shared" | "signal" | "t
 export interface Run extends Lock {
   /** The time for which the run was scheduled, or the beginning of its period, in milliseconds since 1970 UTC. */
   readonly due: number;
-  /** Number of due times without a run between the last run and this one. For a cron schedule, counting stops at about 1,000. */
+  /**
+   * Number of due times without a run between the last run and this one. For a cron schedule, counting stops at about
+   * 1,000.
+   */
   readonly missed: number;
-  /** The run before this one, on whichever instance, or undefined if there was none. Its `outcome` tells whether it was cut off. */
+  /**
+   * The run before this one, on whichever instance, or undefined if there was none. Its `outcome` tells whether it was
+   * cut off.
+   */
   readonly previous: EndedRun | undefined;
-  /** The due time of the latest run that has succeeded, or undefined if none has. A job that must skip nothing continues from there. */
+  /**
+   * The due time of the latest run that has succeeded, or undefined if none has. A job that must skip nothing continues
+   * from there.
+   */
   readonly lastSucceededDue: number | undefined;
 }
 
@@ -155,7 +164,10 @@ class Scheduler {
     }
   }
 
-  /** Sleeps until the next due time, or until it is time to look whether another client's run has been interrupted or returned. */
+  /**
+   * Sleeps until the next due time, or until it is time to look whether another client's run has been interrupted or
+   * returned.
+   */
   private async sleep(): Promise<void> {
     const { clock, leaving: signal } = this;
     const { schedule } = this.job;
@@ -186,7 +198,8 @@ class Scheduler {
   }
 
   /**
-   * Takes the lock and does what is due. Resolves to `failed`, after a pause, if there is an outage or the lock was lost.
+   * Takes the lock and does what is due. Resolves to `failed`, after a pause, if there is an outage or the lock was
+   * lost.
    * @param queues - Whether to wait for a busy lock in its queue.
    */
   private async attempt(queues: boolean): Promise<"done" | "busy" | "failed"> {
@@ -245,7 +258,8 @@ class Scheduler {
         await this.pauseTowards(due, { signal: lock.signal });
       }
       lock.signal.throwIfAborted();
-      // The process may have been paused since the server accepted the record, and another client may be at work already.
+      // The process may have been paused since the server accepted the record, and another client may be at work
+      // already.
       if (!holder.isHeld()) throw lostLock(lock.name);
     } catch (error) {
       await this.amend(run, repeated ?? { ...run, state: "returned" });
@@ -303,7 +317,10 @@ class Scheduler {
     return hasEnded ? running : "timedOut";
   }
 
-  /** Warns that the job is overdue if its next due time passes while this client is still running it, or still waiting for its lock. */
+  /**
+   * Warns that the job is overdue if its next due time passes while this client is still running it, or still waiting
+   * for its lock.
+   */
   private async warnWhileOverdue(signal: AbortSignal): Promise<void> {
     const { clock } = this;
     const { schedule } = this.job;
@@ -368,7 +385,10 @@ class Scheduler {
     });
   }
 
-  /** Enters the job in the list, unless it is there with this schedule. The job must run even if this user may not write that key. */
+  /**
+   * Enters the job in the list, unless it is there with this schedule. The job must run even if this user may not write
+   * that key.
+   */
   private async list(): Promise<void> {
     if (this.listing === "done") return;
     const { name } = this.request;
@@ -392,8 +412,8 @@ class Scheduler {
   }
 
   /**
-   * Writes the record under the lock. The transaction reads the key first, which makes the write conditional. A delayed attempt therefore
-   * cannot overwrite a later record.
+   * Writes the record under the lock. The transaction reads the key first, which makes the write conditional. A delayed
+   * attempt therefore cannot overwrite a later record.
    */
   private async save(lock: Lock, record: JobRecord): Promise<void> {
     await this.retry(lock.signal, () =>
@@ -431,8 +451,8 @@ class Scheduler {
   }
 
   /**
-   * Logs an outage or a refusal, and pauses before the next attempt. Neither may end the schedule, because all instances meet the same
-   * problem, and nobody would be left once it is solved.
+   * Logs an outage or a refusal, and pauses before the next attempt. Neither may end the schedule, because all
+   * instances meet the same problem, and nobody would be left once it is solved.
    * @throws the error, unless it is one of those, a conflict over the record, or the loss of the lock.
    */
   private async pauseAfter(error: unknown, signal: AbortSignal, subject: "record" | "lock"): Promise<void> {

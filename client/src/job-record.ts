@@ -1,6 +1,7 @@
 /**
- * The record of a scheduled job's last run, which is the JSON in the key `NAME.schedule/last-run`. It decides which due times are still
- * owed, and shows how the runs have ended. Instances of different releases share it, so fields may only be added.
+ * The record of a scheduled job's last run, which is the JSON in the key `NAME.schedule/last-run`. It decides which due
+ * times are still owed, and shows how the runs have ended. Instances of different releases share it, so fields may only
+ * be added.
  */
 
 import { QuorateError } from "@quorate/calls";
@@ -23,8 +24,8 @@ export interface EndedRun extends StartedRun {
    * - `succeeded`: the function has returned.
    * - `failed`: it has thrown an error.
    * - `timedOut`: it has reached its `maxRunMs`.
-   * - `interrupted`: its process died, or its signal aborted, before it had returned, or it has thrown because its client was closing.
-   *   It may have done any part of its work, or all.
+   * - `interrupted`: its process died, or its signal aborted, before it had returned, or it has thrown because its
+   *   client was closing. It may have done any part of its work, or all.
    */
   readonly outcome: "succeeded" | "failed" | "timedOut" | "interrupted";
   /** How long the run took. It is missing if the instance could not record the end. */
@@ -33,13 +34,19 @@ export interface EndedRun extends StartedRun {
 
 /** Until a cron schedule has had a run, `due` is the time at which the schedule began. */
 export interface JobRecord extends Partial<StartedRun> {
-  /** The version of the format, which is 1 if it is missing. A release that changes the meaning of a field must raise it. */
+  /**
+   * The version of the format, which is 1 if it is missing. A release that changes the meaning of a field must raise
+   * it.
+   */
   readonly version?: number;
   readonly due: number;
   readonly missed: number;
   /** A run that is still `claimed` under a later holder was interrupted. One that is `returned` has never begun. */
   readonly state: "claimed" | "ended" | "returned";
-  /** Whether the interruption of a `claimed` run has been reported. It is no state of its own, because the run may still be repeated. */
+  /**
+   * Whether the interruption of a `claimed` run has been reported. It is no state of its own, because the run may still
+   * be repeated.
+   */
   readonly isInterrupted?: boolean;
   /** A random id, by which a client recognises its own record. */
   readonly id?: string;
@@ -77,7 +84,8 @@ export function dueRun(
 ): Pick<JobRecord, "due" | "missed"> {
   const due = Math.max(firstDue(last, schedule), schedule.latest(now));
   const between = last === undefined || last.due === due ? 0 : schedule.countBetween(last.due, due);
-  // A returned run was to report the due times that were missed before it. It is missed itself if a later one is due by now.
+  // A returned run was to report the due times that were missed before it. It is missed itself if a later one is due by
+  // now.
   const owed = last?.state === "returned" ? last.missed + Number(last.due < due) : 0;
   return { due, missed: between + owed };
 }

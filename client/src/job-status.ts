@@ -1,9 +1,10 @@
 /**
- * Describes scheduled jobs for people and health checks. The client and a cluster's status page both use this file, so it must load in a
- * browser.
+ * Describes scheduled jobs for people and health checks. The client and a cluster's status page both use this file, so
+ * it must load in a browser.
  *
- * The records of the jobs have no common prefix, and do not say when a job is next due. So each instance also enters its jobs in a list
- * when it starts. The instance that started last has the newest schedule, whichever instance wrote the last record.
+ * The records of the jobs have no common prefix, and do not say when a job is next due. So each instance also enters
+ * its jobs in a list when it starts. The instance that started last has the newest schedule, whichever instance wrote
+ * the last record.
  */
 
 import { QuorateError } from "@quorate/calls";
@@ -41,7 +42,10 @@ export interface JobStatus {
 
 /** A job's entry in the list, which is stored as JSON. */
 export interface ListedJob extends Pick<JobStatus, "name" | "schedule"> {
-  /** The version of the format, which is 1 if it is missing. A later release may add fields, and raises this if it changes the meaning of one. */
+  /**
+   * The version of the format, which is 1 if it is missing. A later release may add fields, and raises this if it
+   * changes the meaning of one.
+   */
   readonly version?: number;
   /** When the first instance with this schedule started. */
   readonly since: number;
@@ -61,7 +65,8 @@ export function listKey(name: string): string {
 
 /**
  * Describes the job that an entry of the list names.
- * @throws QuorateError `refused` if the entry or the job's record is damaged or has a later format, or an error of `source`.
+ * @throws QuorateError `refused` if the entry or the job's record is damaged or has a later format, or an error of
+ *   `source`.
  */
 export async function jobStatus(key: string, entry: string, source: JobSource): Promise<JobStatus> {
   const { name, schedule, since, times } = await parseEntry(key, entry);
@@ -100,7 +105,10 @@ async function parseEntry(key: string, entry: string) {
   throw new QuorateError("refused", `${key} ${problem}`);
 }
 
-/** Reads a job's record, and marks a run whose instance has died. Otherwise that would go unnoticed while no instance is running. */
+/**
+ * Reads a job's record, and marks a run whose instance has died. Otherwise that would go unnoticed while no instance is
+ * running.
+ */
 async function currentRecord(name: string, { get, isHeld }: JobSource): Promise<JobRecord | undefined> {
   const before = parseRecord(name, await get(recordKey(name)));
   if (!isUnfinished(before) || (await isHeld(name))) return before;

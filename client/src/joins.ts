@@ -1,9 +1,10 @@
 /**
  * Puts one client's calls into the locks' queues in the order in which they were made, and retries during an outage.
  *
- * Servers may execute concurrent requests in any order, so a call's request is sent only when the earlier calls with the same name
- * have their places. That alone would fill a semaphore slowly, at one permit for each round trip. So consecutive calls with equal
- * options are sent together. Their entries are interchangeable, and the oldest entry goes to the oldest call.
+ * Servers may execute concurrent requests in any order, so a call's request is sent only when the earlier calls with
+ * the same name have their places. That alone would fill a semaphore slowly, at one permit for each round trip. So
+ * consecutive calls with equal options are sent together. Their entries are interchangeable, and the oldest entry goes
+ * to the oldest call.
  */
 
 import { Backoff, hasCode, type Limit, QuorateError, requestMs } from "@quorate/calls";
@@ -37,8 +38,8 @@ export class Joins {
   }
 
   /**
-   * Works like {@link Backend.enqueue}. A request that has been sent cannot be taken back, so this may resolve after `wait` has
-   * aborted, and the caller must then release the place.
+   * Works like {@link Backend.enqueue}. A request that has been sent cannot be taken back, so this may resolve after
+   * `wait` has aborted, and the caller must then release the place.
    */
   join(request: LockRequest, wait: Limit): Promise<Place | undefined> {
     return new Promise((resolve, reject) => {
@@ -64,7 +65,8 @@ export class Joins {
       const error: unknown = results.find((result) => result.status === "rejected")?.reason;
       if (calls.length === 0) continue;
       if (hasCode(error, "unavailable", "lost") && !(error instanceof NoCluster)) {
-        // The calls that have not been sent yet run out of time too, or each would wait for the timeouts of all before it.
+        // The calls that have not been sent yet run out of time too, or each would wait for the timeouts of all before
+        // it.
         for (const call of [...calls, ...line.splice(0)]) {
           if (performance.now() < call.deadline) line.push(call);
           else call.reject(withoutEffect(error));

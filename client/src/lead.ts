@@ -12,12 +12,15 @@ import { isAbortOf, OutageLog } from "./outage-log.ts";
 type Work<T> = (leader: Lock, holder: Holder) => T | Promise<T>;
 
 const RETRY_MS = 200;
-/** The pause after a refusal, such as that of a full store. It is longer, because only an operator can remove the cause. */
+/**
+ * The pause after a refusal, such as that of a full store. It is longer, because only an operator can remove the cause.
+ */
 export const REFUSED_MS = 1000;
 
 /**
  * Runs `work` each time this client is elected, until one run finishes without losing the leadership. Resolves to that
- * run's result, or throws its error. If the caller's signal or `close` ends the campaign without a result, it resolves to undefined.
+ * run's result, or throws its error. If the caller's signal or `close` ends the campaign without a result, it resolves
+ * to undefined.
  */
 export async function lead<T>(locking: Locking, request: LockRequest, work: Work<T>): Promise<T | undefined> {
   try {
@@ -40,7 +43,8 @@ async function campaign<T>(locking: Locking, request: LockRequest, work: Work<T>
     return work(leader, holder);
   };
   for (;;) {
-    // A refusal must not end the campaign. All instances get the same one, so nobody would be left once its cause is gone.
+    // A refusal must not end the campaign. All instances get the same one, so nobody would be left once its cause is
+    // gone.
     const term = await elected(locking, request, leading).catch(async (error: unknown) => {
       if (!hasCode(error, "refused")) throw error;
       refusals.failed(error as QuorateError);

@@ -32,14 +32,16 @@ export interface Lease {
   readonly isCertain: boolean;
   /**
    * Sets a key that disappears with the lease. Returns the revision of the change.
-   * @throws QuorateError `lost` if the lease has expired, `closed` after `close`, `refused` if a node rejects the write, or
-   *   `unavailable`. If its `outcome` is `unknown`, the key may have been set; it still disappears with the lease.
+   * @throws QuorateError `lost` if the lease has expired, `closed` after `close`, `refused` if a node rejects the
+   *   write, or `unavailable`. If its `outcome` is `unknown`, the key may have been set; it still disappears with the
+   *   lease.
    * @example
    * await lease.put("servers/web-1", "10.0.0.5:80");
    */
   put(key: string, value: string | Uint8Array, options?: CallOptions): Promise<number>;
   /**
-   * Ends the lease and deletes its keys. An outage does not make it reject: the keys then disappear when the lease expires.
+   * Ends the lease and deletes its keys. An outage does not make it reject: the keys then disappear when the lease
+   * expires.
    * @throws TypeError or RangeError for a wrong option, and nothing else.
    * @example
    * await lease.close();

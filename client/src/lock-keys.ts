@@ -3,8 +3,8 @@
  *
  *     __quorate/locks/v1/NAME/MODE-[delayed-]ID
  *
- * Clients exclude each other only if they agree on this layout, so a release must never change it. docs/reference/lock-keys.md
- * describes it for users.
+ * Clients exclude each other only if they agree on this layout, so a release must never change it.
+ * docs/reference/lock-keys.md describes it for users.
  */
 
 import type { Keys } from "./keys.ts";
@@ -15,8 +15,8 @@ import type { LockRequest } from "./backend.ts";
 export const RESERVED = "__quorate";
 const LOCKS = `${RESERVED}/locks/v1/`;
 /**
- * The beginning of a shared entry's name. It sorts after the other modes, and after the hexadecimal names of `etcdctl lock`, so
- * all entries that are not shared lie in one range.
+ * The beginning of a shared entry's name. It sorts after the other modes, and after the hexadecimal names of
+ * `etcdctl lock`, so all entries that are not shared lie in one range.
  */
 export const SHARED = "shared-";
 const LABEL = /^(?:lock|permits-(\d+)|(shared))-(delayed-)?/;
@@ -29,8 +29,8 @@ export function checkDataKey(key: string): void {
 }
 
 /**
- * The characters of a name that are percent-encoded. Slashes are, so that no queue lies inside another one. The others are those
- * that ZooKeeper does not allow in a path, and the dot with which `.` and `..` begin.
+ * The characters of a name that are percent-encoded. Slashes are, so that no queue lies inside another one. The others
+ * are those that ZooKeeper does not allow in a path, and the dot with which `.` and `..` begin.
  */
 // oxlint-disable-next-line no-control-regex -- The expression matches these characters.
 const ESCAPED = /^\.|[%/\0-\u001f\u007f-\u009f\ud800-\uf8ff\ufff0-\uffff]+/g;
@@ -59,7 +59,9 @@ export function labelOf({ permits, isShared, lockDelayMs }: LockRequest): string
   return lockDelayMs > 0 ? `${mode}delayed-` : mode;
 }
 
-/** Reads the label in an entry's key. The entry of another program, such as `etcdctl lock`, has none, and is exclusive. */
+/**
+ * Reads the label in an entry's key. The entry of another program, such as `etcdctl lock`, has none, and is exclusive.
+ */
 export function readLabel(key: string): Mode & { readonly hasDelay: boolean } {
   const [, permits = 1, shared, delayed] = LABEL.exec(key.slice(key.lastIndexOf("/") + 1)) ?? [];
   return { permits: Number(permits), isShared: shared !== undefined, hasDelay: delayed !== undefined };

@@ -20,16 +20,19 @@ import { type Transaction, Writes } from "./writes.ts";
 
 export interface LockOptions extends CallOptions {
   /**
-   * Milliseconds after which the lock is released if its holder crashes or loses contact. It must be at least 2,000, and
-   * is rounded up to whole seconds. Default 10,000.
+   * Milliseconds after which the lock is released if its holder crashes or loses contact. It must be at least 2,000,
+   * and is rounded up to whole seconds. Default 10,000.
    */
   readonly ttlMs?: number | undefined;
   /**
-   * The longest wait for the lock, in milliseconds. The call then rejects as `busy` if another client holds the lock, and
-   * otherwise as `unavailable`. It does not limit your function. By default there is no limit.
+   * The longest wait for the lock, in milliseconds. The call then rejects as `busy` if another client holds the lock,
+   * and otherwise as `unavailable`. It does not limit your function. By default there is no limit.
    */
   readonly timeoutMs?: number | undefined;
-  /** Cancels the wait for the lock, and the call then rejects as `cancelled`. With `lead`, it also aborts the leader's signal, and the call resolves. */
+  /**
+   * Cancels the wait for the lock, and the call then rejects as `cancelled`. With `lead`, it also aborts the leader's
+   * signal, and the call resolves.
+   */
   readonly signal?: AbortSignal | undefined;
   /**
    * Text that other clients can read from the lock's key, such as the holder's address. By default it names this host
@@ -37,8 +40,8 @@ export interface LockOptions extends CallOptions {
    */
   readonly value?: string | undefined;
   /**
-   * The lock-delay: how many milliseconds the next holder waits after the lock is lost, so that your work has time to stop.
-   * It can be up to 60,000, and is rounded up to whole seconds. Default 0.
+   * The lock-delay: how many milliseconds the next holder waits after the lock is lost, so that your work has time to
+   * stop. It can be up to 60,000, and is rounded up to whole seconds. Default 0.
    */
   readonly lockDelayMs?: number | undefined;
   /** Takes the lock in shared mode, so that other shared holders can hold it at the same time. Default false. */
@@ -54,15 +57,16 @@ export interface Lock {
    */
   readonly token: number;
   /**
-   * Aborts when the work should stop, because the lock is lost, or `close` will wait no longer for it. The signal cannot abort while
-   * your code blocks the event loop, so make your writes with this lock's `put`, `delete` and `txn`.
+   * Aborts when the work should stop, because the lock is lost, or `close` will wait no longer for it. The signal
+   * cannot abort while your code blocks the event loop, so make your writes with this lock's `put`, `delete` and `txn`.
    */
   readonly signal: AbortSignal;
   /**
-   * Sets a key, provided that the lock is still held when the server executes the write. Returns the revision of the change.
+   * Sets a key, provided that the lock is still held when the server executes the write. Returns the revision of the
+   * change.
    * @throws QuorateError `lost` if the lock is no longer held. Nothing was written then.
-   * @throws QuorateError `unavailable` if no node serves the call in time. If its `outcome` is `unknown`, the write may have
-   *   happened, or may still, but only while the lock is held.
+   * @throws QuorateError `unavailable` if no node serves the call in time. If its `outcome` is `unknown`, the write may
+   *   have happened, or may still, but only while the lock is held.
    * @example
    * await lock.put("owner", "web-1");
    */
@@ -70,8 +74,8 @@ export interface Lock {
   /**
    * Deletes a key or a prefix, provided that the lock is still held. Returns the number of keys that existed.
    * @throws QuorateError `lost` if the lock is no longer held. Nothing was deleted then.
-   * @throws QuorateError `unavailable` if no node serves the call in time. If its `outcome` is `unknown`, keys may have been
-   *   deleted, or may still be deleted later, but only while the lock is held.
+   * @throws QuorateError `unavailable` if no node serves the call in time. If its `outcome` is `unknown`, keys may have
+   *   been deleted, or may still be deleted later, but only while the lock is held.
    * @example
    * await lock.delete({ prefix: "drafts/" });
    */
@@ -79,8 +83,8 @@ export interface Lock {
   /**
    * Runs a transaction like `Quorate.txn`, which commits only if the lock is still held.
    * @throws QuorateError `lost` if the lock is no longer held. Nothing was written then.
-   * @throws QuorateError `unavailable` if no node serves the call in time. If its `outcome` is `unknown`, the transaction may
-   *   have committed, or may still, but only while the lock is held.
+   * @throws QuorateError `unavailable` if no node serves the call in time. If its `outcome` is `unknown`, the
+   *   transaction may have committed, or may still, but only while the lock is held.
    * @throws QuorateError `conflict`, or the error of `work`. Nothing was written then.
    * @example
    * await lock.txn(async (tx) => tx.put("log", `${(await tx.get("log")) ?? ""}sent;`));
@@ -144,9 +148,10 @@ export class Holder {
   private released: Promise<boolean> | undefined;
 
   /**
-   * Waits for the lock. Resolves to undefined if the request has `ifFree` and the lock is busy. If the call has a timeout, it joins
-   * the queue again after it has lost its place, until that time has passed.
-   * @throws QuorateError `lost` if the place is lost, `unavailable` or `refused` if there is none, or the error of `locking.wait`.
+   * Waits for the lock. Resolves to undefined if the request has `ifFree` and the lock is busy. If the call has a
+   * timeout, it joins the queue again after it has lost its place, until that time has passed.
+   * @throws QuorateError `lost` if the place is lost, `unavailable` or `refused` if there is none, or the error of
+   *   `locking.wait`.
    */
   static async acquire(locking: Locking, request: LockRequest): Promise<Holder | undefined> {
     const { wait } = locking;
@@ -169,7 +174,10 @@ export class Holder {
     this.place = place;
   }
 
-  /** Whether the lock is certainly still held. Unlike the lock's signal, this is correct even right after the process was paused. */
+  /**
+   * Whether the lock is certainly still held. Unlike the lock's signal, this is correct even right after the process
+   * was paused.
+   */
   isHeld(): boolean {
     return this.place.state === "held" && !this.locking.isDisconnected();
   }
@@ -238,7 +246,9 @@ export class Holder {
   }
 }
 
-/** Joins the queue once, and waits until the place holds the lock. A place that it does not return has been released. */
+/**
+ * Joins the queue once, and waits until the place holds the lock. A place that it does not return has been released.
+ */
 async function awaitTurn({ joins, wait }: Locking, request: LockRequest): Promise<Place | "lost" | undefined> {
   const { signal } = wait;
   signal.throwIfAborted();

@@ -37,7 +37,10 @@ export class OutageLog {
   }
 }
 
-/** Whether an error only says that work has obeyed its signal. Node's functions wrap the signal's reason in an AbortError. */
+/**
+ * Whether an error only says that work has obeyed its signal. Node's functions wrap the signal's reason in an
+ * AbortError.
+ */
 export function isAbortOf(signal: AbortSignal, error: unknown): boolean {
   return signal.aborted && (error === signal.reason || (isError(error) && error.cause === signal.reason));
 }

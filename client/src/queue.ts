@@ -1,9 +1,9 @@
 /**
  * The fair queue behind locks, shared locks, semaphores, leaders and scheduled jobs.
  *
- * Each name has one queue, and each call adds one entry at its end. An entry holds the lock once fewer than `permits` entries
- * stand before it. A lock is a semaphore with one permit, and a shared entry does not count other shared entries. Entries never
- * overtake each other, so an entry that holds the lock keeps it until it is removed.
+ * Each name has one queue, and each call adds one entry at its end. An entry holds the lock once fewer than `permits`
+ * entries stand before it. A lock is a semaphore with one permit, and a shared entry does not count other shared
+ * entries. Entries never overtake each other, so an entry that holds the lock keeps it until it is removed.
  *
  * The backends store the entries. This file has what they all have in common.
  */
@@ -33,7 +33,10 @@ export interface LockStatus {
   readonly isShared: boolean;
   /** The number of permits of a semaphore, and 1 for a lock. */
   readonly permits: number;
-  /** The current holders. `id` is the key of the holder's entry. During the lock-delay of a broken lock, the list is empty. */
+  /**
+   * The current holders. `id` is the key of the holder's entry. During the lock-delay of a broken lock, the list is
+   * empty.
+   */
   readonly holders: readonly { readonly id: string; readonly token: number; readonly value: string }[];
   /** Number of calls that are waiting for the lock. */
   readonly waiting: number;
@@ -76,8 +79,8 @@ export interface PlaceOptions {
 }
 
 /**
- * One of this client's own entries. The backend creates it, and calls {@link grant} and {@link lose} as it learns what has
- * become of the entry. The call that owns it reads {@link state}, and calls {@link release} exactly once.
+ * One of this client's own entries. The backend creates it, and calls {@link grant} and {@link lose} as it learns what
+ * has become of the entry. The call that owns it reads {@link state}, and calls {@link release} exactly once.
  */
 export class Place {
   /** Identifies the entry to the backend, for commits that depend on it. */
@@ -85,8 +88,9 @@ export class Place {
   /** The fencing token, which is higher than that of every earlier entry with the same name. */
   readonly token: number;
   /**
-   * Removes the entry. It never rejects, and waits at most two seconds for the servers. If they do not answer, the backend
-   * removes the entry later, or it expires. Resolves to false if the servers say that somebody else had already removed it.
+   * Removes the entry. It never rejects, and waits at most two seconds for the servers. If they do not answer, the
+   * backend removes the entry later, or it expires. Resolves to false if the servers say that somebody else had already
+   * removed it.
    */
   readonly release: () => Promise<boolean>;
   /** Called after the state has changed. The call that owns the place sets it. */
@@ -124,8 +128,9 @@ export class Place {
 }
 
 /**
- * A backend begins to watch a holder's entry only after this many milliseconds. Most locks are released sooner, and so cost no
- * watch. The delay is safe, because fencing does not depend on the watch, and the watch then reports an earlier removal too.
+ * A backend begins to watch a holder's entry only after this many milliseconds. Most locks are released sooner, and so
+ * cost no watch. The delay is safe, because fencing does not depend on the watch, and the watch then reports an earlier
+ * removal too.
  */
 export const WATCH_AFTER_MS = 50;
 /** The longest time for which {@link Place.release} waits for the servers. */

@@ -1,4 +1,7 @@
-/** The client, which offers keys, watches, locks and leader election on top of PostgreSQL, Quorate, etcd, ZooKeeper or memory. */
+/**
+ * The client, which offers keys, watches, locks and leader election on top of PostgreSQL, Quorate, etcd, ZooKeeper or
+ * memory.
+ */
 
 import { setMaxListeners } from "node:events";
 
@@ -83,13 +86,17 @@ export interface ConnectOptions {
    */
   readonly logger?: Log | undefined;
   /**
-   * On PostgreSQL, whether to tell a restart from a failover by the server's timeline. Set it to false for a managed service that hides its
-   * timeline, or keeps it in a failover. Every restart then counts as a failover, after which new locks wait for their `ttlMs`. Default true.
+   * On PostgreSQL, whether to tell a restart from a failover by the server's timeline. Set it to false for a managed
+   * service that hides its timeline, or keeps it in a failover. Every restart then counts as a failover, after which
+   * new locks wait for their `ttlMs`. Default true.
    */
   readonly useTimeline?: boolean | undefined;
 }
 
-/** `jobs` reads this many at a time. On PostgreSQL all reads share one connection, so more would hold up the client's other calls. */
+/**
+ * `jobs` reads this many at a time. On PostgreSQL all reads share one connection, so more would hold up the client's
+ * other calls.
+ */
 const JOBS_AT_ONCE = 16;
 
 const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
@@ -101,17 +108,21 @@ const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
   useTimeline: true,
 };
 export const TIMEOUT_MS = 10_000;
-/** The part of `close`'s time that is kept for aborted work to stop and release its locks: this share, but at most this many milliseconds. */
+/**
+ * The part of `close`'s time that is kept for aborted work to stop and release its locks: this share, but at most this
+ * many milliseconds.
+ */
 const STOPPING = { share: 1 / 5, maxMs: 3000 };
 
 /**
  * Creates a client. The connection is opened on the first call.
- * @param addresses - Where the keys and locks are kept. Default: `QUORATE_ENDPOINTS`, or else the cluster that `quorate up` runs on this
- *   machine. If there is neither, every call fails at once.
- *   - `postgres://USER:PASSWORD@HOST/DATABASE`, or a `pg.Pool`, with whose settings the client opens its own connections.
+ * @param addresses - Where the keys and locks are kept. Default: `QUORATE_ENDPOINTS`, or else the cluster that
+ *   `quorate up` runs on this machine. If there is neither, every call fails at once.
+ *   - `postgres://USER:PASSWORD@HOST/DATABASE`, or a `pg.Pool`, with whose settings the client opens its own
+ *     connections.
  *   - `memory://NAME`, for unit tests. The clients of one process that use the same name share their keys and locks.
- *   - `HOST:PORT` of one or more nodes of a cluster, as an array or a comma-separated string. For a ZooKeeper ensemble, begin with
- *     `zookeeper://` and optionally end with a chroot such as `/app`.
+ *   - `HOST:PORT` of one or more nodes of a cluster, as an array or a comma-separated string. For a ZooKeeper ensemble,
+ *     begin with `zookeeper://` and optionally end with a chroot such as `/app`.
  * @throws TypeError for an invalid address or an unknown option
  * @example
  * const q = connect("10.0.0.1:7502,10.0.0.2:7502,10.0.0.3:7502");
@@ -120,7 +131,10 @@ export function connect(addresses?: string | readonly string[] | PostgresPool, o
   return connectOver(undefined, addresses, options);
 }
 
-/** Works like {@link connect}, but the connections to etcd's API depend on `link`, so that a test cluster can break them. */
+/**
+ * Works like {@link connect}, but the connections to etcd's API depend on `link`, so that a test cluster can break
+ * them.
+ */
 export function connectOver(
   link: Link | undefined,
   addresses: string | readonly string[] | PostgresPool | undefined,
@@ -154,7 +168,8 @@ export function connectOver(
  * The client that {@link connect} returns: keys, watches, locks and leaders. The class is exported for `instanceof`,
  * and as a token for dependency injection. Always create a client with `connect`.
  *
- * Every call that waits takes `{ signal, timeoutMs }` in its last argument. An aborted signal rejects it as `cancelled`.
+ * Every call that waits takes `{ signal, timeoutMs }` in its last argument. An aborted signal rejects it as
+ * `cancelled`.
  * @example
  * const provider = { provide: Quorate, useFactory: () => connect() }; // in a NestJS module
  */
@@ -174,11 +189,17 @@ export class Quorate {
   private readonly timeoutMs: number;
   /** Aborts when `close` is called. No run of a job, term of a leader, lease or watch begins from then on. */
   private readonly closing = new AbortController();
-  /** Aborts when the calls that were in progress at `close` have ended, or their time is up. No lock is taken from then on. */
+  /**
+   * Aborts when the calls that were in progress at `close` have ended, or their time is up. No lock is taken from then
+   * on.
+   */
   private readonly drained = new AbortController();
   /** Aborts when `close` asks the work that is still running to stop. */
   private readonly stopping = new AbortController();
-  /** Whether a job pings the servers between its runs, to log an outage early. On PostgreSQL, the pings would be most of its statements. */
+  /**
+   * Whether a job pings the servers between its runs, to log an outage early. On PostgreSQL, the pings would be most of
+   * its statements.
+   */
   private readonly doJobsPing: boolean;
   private ended: Promise<void> | undefined;
   /** Whether `close` has stopped waiting. Until then, running work may still read and write. */
@@ -205,8 +226,8 @@ export class Quorate {
 
   /**
    * Reads the value of a key as UTF-8 text, or `undefined` if the key does not exist.
-   * @throws QuorateError `unavailable` if no node answers within `timeoutMs`, or `refused` if a node rejects the call. It is
-   *   safe to retry.
+   * @throws QuorateError `unavailable` if no node answers within `timeoutMs`, or `refused` if a node rejects the call.
+   *   It is safe to retry.
    * @example
    * const rate = (await q.get("limits/rate")) ?? "100";
    */
@@ -216,10 +237,10 @@ export class Quorate {
   }
 
   /**
-   * Reads one key, or all keys with a prefix. Returns those that exist, sorted by key, each with its value and the revision of
-   * its last change.
-   * @throws QuorateError `unavailable` if no node answers within `timeoutMs`, or `refused` if a node rejects the call. It is
-   *   safe to retry.
+   * Reads one key, or all keys with a prefix. Returns those that exist, sorted by key, each with its value and the
+   * revision of its last change.
+   * @throws QuorateError `unavailable` if no node answers within `timeoutMs`, or `refused` if a node rejects the call.
+   *   It is safe to retry.
    * @example
    * for (const { key, value } of await q.list({ prefix: "jobs/" })) console.log(key, value);
    */
@@ -229,9 +250,9 @@ export class Quorate {
 
   /**
    * Sets a key. A string is stored as UTF-8. Returns the revision of the change.
-   * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`, the key
-   *   may have been set, or may still be set later; the client does not repeat the write. `refused` if a node rejects
-   *   it.
+   * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`,
+   *   the key may have been set, or may still be set later; the client does not repeat the write. `refused` if a node
+   *   rejects it.
    * @example
    * await q.put("limits/rate", "100");
    */
@@ -242,9 +263,9 @@ export class Quorate {
   /**
    * Deletes a key, or all keys with a prefix. Returns the number of keys that existed. A deletion by prefix
    * leaves all locks alone.
-   * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`, the keys
-   *   may have been deleted, or may still be deleted later. The client does not repeat the write. `refused` if a node
-   *   rejects it.
+   * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`,
+   *   the keys may have been deleted, or may still be deleted later. The client does not repeat the write. `refused` if
+   *   a node rejects it.
    * @example
    * await q.delete({ prefix: "jobs/" });
    */
@@ -256,10 +277,11 @@ export class Quorate {
    * Runs `work` as a transaction: its changes are committed atomically, and only if no other client has changed a key
    * that `work` has read. Otherwise `work` runs again, so it should have no side effects. The
    * `timeoutMs` option limits the whole transaction, including `work` and its repetitions.
-   * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`, the
-   *   transaction may have committed, or may still; the client does not repeat the write. `refused` if a node rejects it.
-   * @throws QuorateError `conflict` if other clients keep changing the same keys for 10 s, or the error of `work`. Nothing was
-   *   written then.
+   * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`,
+   *   the transaction may have committed, or may still; the client does not repeat the write. `refused` if a node
+   *   rejects it.
+   * @throws QuorateError `conflict` if other clients keep changing the same keys for 10 s, or the error of `work`.
+   *   Nothing was written then.
    * @example
    * await q.txn(async (tx) => tx.put("visits", String(Number((await tx.get("visits")) ?? 0) + 1)));
    */
@@ -270,11 +292,11 @@ export class Quorate {
 
   /**
    * Watches one key, or all keys with a prefix. Resolves to the stream of changes once the watch has begun. Changes
-   * arrive in order and exactly once, even while servers restart. The stream ends when `signal` aborts, or when it or the
-   * client is closed.
-   * @throws QuorateError `compacted`, also in the loop, if changes may have been missed, because their history was removed or
-   *   the cluster was restored: read the keys again. `unavailable` if no node answers at the start. `refused` on ZooKeeper,
-   *   which stores no history: use {@link live} there.
+   * arrive in order and exactly once, even while servers restart. The stream ends when `signal` aborts, or when it or
+   * the client is closed.
+   * @throws QuorateError `compacted`, also in the loop, if changes may have been missed, because their history was
+   *   removed or the cluster was restored: read the keys again. `unavailable` if no node answers at the start.
+   *   `refused` on ZooKeeper, which stores no history: use {@link live} there.
    * @example
    * for await (const { key, value } of await q.watch({ prefix: "jobs/" })) console.log(key, value);
    */
@@ -288,8 +310,10 @@ export class Quorate {
 
   /**
    * Returns a map that stays up to date with all keys that have a prefix. The map's keys do not include the prefix.
-   * @param onChange - Called after each change. Its errors are logged. Pass `undefined` if you only want to give options.
-   * @throws QuorateError `unavailable` or `refused` if the first read fails. During later outages the map keeps its last state.
+   * @param onChange - Called after each change. Its errors are logged. Pass `undefined` if you only want to give
+   *   options.
+   * @throws QuorateError `unavailable` or `refused` if the first read fails. During later outages the map keeps its
+   *   last state.
    * @example
    * const limits = await q.live("limits/");
    * limits.get("rate"); // the latest value of limits/rate
@@ -303,8 +327,8 @@ export class Quorate {
   /**
    * Creates a lease, for keys that should disappear when this process dies or loses contact with the cluster. The
    * client renews it in the background.
-   * @throws QuorateError `unavailable` if no node answers in time, or `refused`. A lease may have been created all the same,
-   *   but it has no keys and expires by itself.
+   * @throws QuorateError `unavailable` if no node answers in time, or `refused`. A lease may have been created all the
+   *   same, but it has no keys and expires by itself.
    * @example
    * const lease = await q.lease({ ttlMs: 10_000 });
    * await lease.put("servers/web-1", "10.0.0.5:80");
@@ -322,11 +346,12 @@ export class Quorate {
   /**
    * Runs `work` under a distributed lock, and returns its result. Clients that use the same name get the lock in the
    * order of their calls.
-   * @throws QuorateError `lost` if the lock was lost before `work` had ended. If its `outcome` is `unknown`, `work` has run at
-   *   least in part, and its writes stay.
-   * @throws QuorateError `unavailable` if the cluster cannot be reached, or `refused` if it rejects the request. `work` has not
-   *   run then.
-   * @throws QuorateError `busy` if another client still holds it after `timeoutMs`, or `cancelled` if `signal` ends the wait.
+   * @throws QuorateError `lost` if the lock was lost before `work` had ended. If its `outcome` is `unknown`, `work` has
+   *   run at least in part, and its writes stay.
+   * @throws QuorateError `unavailable` if the cluster cannot be reached, or `refused` if it rejects the request. `work`
+   *   has not run then.
+   * @throws QuorateError `busy` if another client still holds it after `timeoutMs`, or `cancelled` if `signal` ends the
+   *   wait.
    * @throws the error of `work`.
    * @example
    * await q.lock("reports", (lock) => lock.put("last-report", new Date().toISOString()));
@@ -338,8 +363,10 @@ export class Quorate {
   }
 
   /**
-   * Like {@link lock}, but does not wait: if another call holds the lock or waits for it, `work` does not run and `isAcquired` is false.
-   * @throws the same errors as {@link lock}. After `lost` with the `outcome` `unknown`, `work` has run at least in part.
+   * Like {@link lock}, but does not wait: if another call holds the lock or waits for it, `work` does not run and
+   * `isAcquired` is false.
+   * @throws the same errors as {@link lock}. After `lost` with the `outcome` `unknown`, `work` has run at least in
+   *   part.
    * @example
    * const { isAcquired } = await q.tryLock("reindex", () => reindex());
    */
@@ -356,11 +383,12 @@ export class Quorate {
    * Runs `work` under a distributed semaphore: across all machines, at most `permits` calls with this name run at once.
    * The others wait in the order of their calls.
    * @param permits - A whole number, at least 1. If callers pass different numbers, the highest one is the limit.
-   * @throws QuorateError `lost` if the permit was lost before `work` had ended. If its `outcome` is `unknown`, `work` has run
-   *   at least in part, and its writes stay.
-   * @throws QuorateError `unavailable` if the cluster cannot be reached, or `refused` if it rejects the request. `work` has not
-   *   run then.
-   * @throws QuorateError `busy` if another client still holds it after `timeoutMs`, or `cancelled` if `signal` ends the wait.
+   * @throws QuorateError `lost` if the permit was lost before `work` had ended. If its `outcome` is `unknown`, `work`
+   *   has run at least in part, and its writes stay.
+   * @throws QuorateError `unavailable` if the cluster cannot be reached, or `refused` if it rejects the request. `work`
+   *   has not run then.
+   * @throws QuorateError `busy` if another client still holds it after `timeoutMs`, or `cancelled` if `signal` ends the
+   *   wait.
    * @throws the error of `work`.
    * @example
    * await q.semaphore("exports", 3, ({ signal }) => exportOrders(signal));
@@ -382,12 +410,12 @@ export class Quorate {
    * Takes part in a leader election among all clients that use the same name, and runs `work` each time this client is
    * elected. If the leader loses contact with the cluster, its `signal` aborts before another leader is elected.
    *
-   * To leave the election, abort `options.signal` or call {@link close}. Either aborts the leader's signal, and the next leader
-   * is elected when `work` has ended.
-   * @returns The result of `work`, once it returns without having lost the leadership. If this client leaves the election
-   *   without such a result, as a candidate does, the call resolves to undefined.
-   * @throws the error of `work`, unless its signal has aborted: that error is only logged. An outage, a refusal by the cluster
-   *   or a lost leadership is not an error either: the client logs it, and campaigns again.
+   * To leave the election, abort `options.signal` or call {@link close}. Either aborts the leader's signal, and the
+   * next leader is elected when `work` has ended.
+   * @returns The result of `work`, once it returns without having lost the leadership. If this client leaves the
+   *   election without such a result, as a candidate does, the call resolves to undefined.
+   * @throws the error of `work`, unless its signal has aborted: that error is only logged. An outage, a refusal by the
+   *   cluster or a lost leadership is not an error either: the client logs it, and campaigns again.
    * @throws QuorateError `busy` or `unavailable` if this client is not elected for the first time within `timeoutMs`.
    * @example
    * await q.lead("mailer", async ({ signal }) => {
@@ -411,14 +439,15 @@ export class Quorate {
    * Runs `work` on a schedule, like a cron job, on one of the clients that call this with the same name. Each run holds
    * the lock `name`, so runs do not overlap. If a run throws, its error is logged, and the schedule goes on.
    *
-   * If due times pass during an outage or a long run, only the latest is made up, and `run.missed` counts the others. An
-   * interrupted run is not repeated, unless you set `repeatInterrupted`. {@link jobs} shows the last run and its outcome.
-   * @param schedule - Either a period in milliseconds, or `{ cron, timeZone }`. Periods begin at multiples of their length
-   *   since 1970 UTC, and the job starts at once if the current period has had no run yet. A new or changed cron schedule
-   *   waits for its next due time.
+   * If due times pass during an outage or a long run, only the latest is made up, and `run.missed` counts the others.
+   * An interrupted run is not repeated, unless you set `repeatInterrupted`. {@link jobs} shows the last run and its
+   * outcome.
+   * @param schedule - Either a period in milliseconds, or `{ cron, timeZone }`. Periods begin at multiples of their
+   *   length since 1970 UTC, and the job starts at once if the current period has had no run yet. A new or changed cron
+   *   schedule waits for its next due time.
    * @returns Resolves after `options.signal` aborts or {@link close} is called, once the current run has ended.
-   * @throws RangeError for a cron expression that is invalid or matches no date, or for an unknown time zone. An outage or a
-   *   refusal by the cluster is not an error: the client logs it, and keeps trying.
+   * @throws RangeError for a cron expression that is invalid or matches no date, or for an unknown time zone. An outage
+   *   or a refusal by the cluster is not an error: the client logs it, and keeps trying.
    * @example
    * await q.every("cleanup", 60_000, ({ due }) => deleteCartsBefore(due));
    * await q.every("report", { cron: "0 4 * * *", timeZone: "Europe/Berlin" }, sendReport);
@@ -449,11 +478,12 @@ export class Quorate {
   }
 
   /**
-   * Describes the jobs that any client has scheduled with {@link every}, sorted by name: each one's last run and its outcome, the run in
-   * progress, and the next due time. Pass a name for one job, or a prefix for several. A job stays listed when no instance runs it, until
-   * you delete the key `quorate.jobs/NAME`, in which the name is percent-encoded.
-   * @throws QuorateError `unavailable` if no node answers within `timeoutMs`, or `refused` if a node rejects the call. It is
-   *   safe to retry.
+   * Describes the jobs that any client has scheduled with {@link every}, sorted by name: each one's last run and its
+   * outcome, the run in progress, and the next due time. Pass a name for one job, or a prefix for several. A job stays
+   * listed when no instance runs it, until you delete the key `quorate.jobs/NAME`, in which the name is
+   * percent-encoded.
+   * @throws QuorateError `unavailable` if no node answers within `timeoutMs`, or `refused` if a node rejects the call.
+   *   It is safe to retry.
    * @example
    * for (const { name, lastRun, nextDue } of await q.jobs({ prefix: "" })) {
    *   console.log(name, lastRun?.outcome, new Date(nextDue));
@@ -480,11 +510,11 @@ export class Quorate {
   }
 
   /**
-   * Registers an address for service discovery, so that {@link discover} lists it until this process ends. If the registration
-   * expires during an outage, the client restores it afterwards.
+   * Registers an address for service discovery, so that {@link discover} lists it until this process ends. If the
+   * registration expires during an outage, the client restores it afterwards.
    * @param address - Any text, such as `HOST:PORT` or JSON.
-   * @throws QuorateError `unavailable`, `refused` or `lost` if the first registration fails. If its `outcome` is `unknown`, the
-   *   address may be listed until its `ttlMs` has passed.
+   * @throws QuorateError `unavailable`, `refused` or `lost` if the first registration fails. If its `outcome` is
+   *   `unknown`, the address may be listed until its `ttlMs` has passed.
    * @example
    * await q.register("web", "10.0.0.5:80");
    */
@@ -499,7 +529,8 @@ export class Quorate {
   /**
    * Returns a live list of the addresses that are registered under a name.
    * @param onChange - Called with the new list whenever it changes. Its errors are logged.
-   * @throws QuorateError `unavailable` or `refused` if the first read fails. During later outages the last known list stays.
+   * @throws QuorateError `unavailable` or `refused` if the first read fails. During later outages the last known list
+   *   stays.
    * @example
    * const web = await q.discover("web");
    * await fetch(`http://${web.addresses[0]}/`);
@@ -515,8 +546,8 @@ export class Quorate {
   /**
    * Lists the locks and elections that are in use, with their holders and the number of waiters. Pass a name for one
    * lock, or a prefix for several.
-   * @throws QuorateError `unavailable` if no node answers within `timeoutMs`, or `refused` if a node rejects the call. It is
-   *   safe to retry.
+   * @throws QuorateError `unavailable` if no node answers within `timeoutMs`, or `refused` if a node rejects the call.
+   *   It is safe to retry.
    * @example
    * const [election] = await q.locks("mailer");
    * console.log(election?.holders[0]?.value ?? "no leader");
@@ -527,10 +558,11 @@ export class Quorate {
   }
 
   /**
-   * Takes a lock, a leadership or a semaphore's permits away from their current holders, and returns the number of those. Their
-   * fenced writes fail from then on, and their signals abort soon afterwards. Their other locks are not affected.
-   * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`, the lock may
-   *   have been broken. `refused` if a node rejects the call.
+   * Takes a lock, a leadership or a semaphore's permits away from their current holders, and returns the number of
+   * those. Their fenced writes fail from then on, and their signals abort soon afterwards. Their other locks are not
+   * affected.
+   * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`,
+   *   the lock may have been broken. `refused` if a node rejects the call.
    * @example
    * await q.breakLock("invoices");
    */
@@ -540,7 +572,8 @@ export class Quorate {
   }
 
   /**
-   * Lists the members of the cluster, with the URLs on which they serve clients. On PostgreSQL, these are the servers in the address.
+   * Lists the members of the cluster, with the URLs on which they serve clients. On PostgreSQL, these are the servers
+   * in the address.
    * @throws QuorateError `unavailable` if no node answers within `timeoutMs`.
    * @example
    * for (const { name, urls } of await q.members()) console.log(name, urls);
@@ -563,17 +596,19 @@ export class Quorate {
   }
 
   /**
-   * Shuts the client down. Watches, leases and registrations end, leaders step down, and no further run of a job begins. The client
-   * then waits for work that runs under locks and for pending reads and writes, and closes the connection.
+   * Shuts the client down. Watches, leases and registrations end, leaders step down, and no further run of a job
+   * begins. The client then waits for work that runs under locks and for pending reads and writes, and closes the
+   * connection.
    *
-   * With `timeoutMs`, the work that is running may finish, and can take further locks. Its signals abort only when a fifth of that time
-   * is left, or three seconds if that is less. Other calls may still get a lock meanwhile, but have no promise of time to finish.
+   * With `timeoutMs`, the work that is running may finish, and can take further locks. Its signals abort only when a
+   * fifth of that time is left, or three seconds if that is less. Other calls may still get a lock meanwhile, but have
+   * no promise of time to finish.
    *
-   * Without `timeoutMs`, all waits and signals abort at once, and the client waits for at most its own `timeoutMs`. Such a call also
-   * aborts the work that an earlier call is letting finish.
+   * Without `timeoutMs`, all waits and signals abort at once, and the client waits for at most its own `timeoutMs`.
+   * Such a call also aborts the work that an earlier call is letting finish.
    *
-   * A lock whose work is still running at the end is not handed over. The client only stops renewing it, so it expires after its
-   * `ttlMs`, and its call rejects as `lost`.
+   * A lock whose work is still running at the end is not handed over. The client only stops renewing it, so it expires
+   * after its `ttlMs`, and its call rejects as `lost`.
    *
    * Later calls reject with a QuorateError `closed`.
    * @throws TypeError or RangeError for a wrong option, and nothing else.
@@ -594,7 +629,10 @@ export class Quorate {
     await this.ended;
   }
 
-  /** Closes the client. If {@link close} is already letting running work finish, the end of the block only waits for that. */
+  /**
+   * Closes the client. If {@link close} is already letting running work finish, the end of the block only waits for
+   * that.
+   */
   [Symbol.asyncDispose](): Promise<void> {
     return this.ended ?? this.close();
   }
@@ -680,8 +718,8 @@ export class Quorate {
   }
 
   /**
-   * Runs an election or a scheduled job. Such a call outlasts any outage, so only the log can tell the user that the cluster is out
-   * of reach.
+   * Runs an election or a scheduled job. Such a call outlasts any outage, so only the log can tell the user that the
+   * cluster is out of reach.
    */
   private async observed<T>(outageLog: OutageLog, run: () => Promise<T>): Promise<T> {
     const stopObserving = this.monitor.observe((state) => {
@@ -705,8 +743,9 @@ export class Quorate {
     const beganMs = performance.now();
     const leftMs = (ofMs = timeoutMs): number => Math.max(0, beganMs + ofMs - performance.now());
     for (const session of this.leases) void session.end();
-    // First wait for the calls in progress, which may need further locks, and then for the work that has begun meanwhile. If locks
-    // could be taken until nothing runs, a loop of `lock` calls would use up all the time, and its last turn would be cut off.
+    // First wait for the calls in progress, which may need further locks, and then for the work that has begun
+    // meanwhile. If locks could be taken until nothing runs, a loop of `lock` calls would use up all the time, and its
+    // last turn would be cut off.
     for (const stage of [this.drained, this.stopping]) {
       const waitMs = leftMs(drainMs);
       if (waitMs > 0 && this.running.size > 0) await atMost(waitMs, Promise.allSettled(this.running));
@@ -719,7 +758,8 @@ export class Quorate {
         this.logger.warn(`close has stopped waiting for running work after ${timeoutMs} ms; ${consequence}`);
     }
     this.isDisconnected = true;
-    // If the cluster is silent, the backend keeps trying to end its sessions for a moment. `close` does not wait for that.
+    // If the cluster is silent, the backend keeps trying to end its sessions for a moment. `close` does not wait for
+    // that.
     await atMost(leftMs(), this.backend.close());
   }
 }

@@ -34,8 +34,8 @@ export interface Registration {
 /** The current instances of a service. */
 export interface Discovery {
   /**
-   * The registered addresses, sorted and without duplicates. While no node answers, this is the last known list. Right after an
-   * outage, a vanished address stays for five more seconds.
+   * The registered addresses, sorted and without duplicates. While no node answers, this is the last known list. Right
+   * after an outage, a vanished address stays for five more seconds.
    */
   readonly addresses: readonly string[];
   /**
@@ -61,8 +61,8 @@ interface Instance {
 
 const RETRY_MS = 500;
 /**
- * An address that vanishes within this time after an outage stays in the list for this much longer. Servers that wake up from a freeze
- * expire all leases at once, and healthy instances need a moment to register again.
+ * An address that vanishes within this time after an outage stays in the list for this much longer. Servers that wake
+ * up from a freeze expire all leases at once, and healthy instances need a moment to register again.
  */
 const RECOVERY_MS = 5000;
 

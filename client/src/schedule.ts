@@ -69,8 +69,8 @@ async function cronSchedule(schedule: CronSchedule): Promise<Schedule> {
   await loadCron();
   let times: Cron;
   try {
-    // With `no-wildcard`, a list of times such as `30 2,14 * * *` also runs once at each of them when the clocks change.
-    // `sloppyRanges` accepts a step after a number, such as `0/5`, which Spring and Quartz use.
+    // With `no-wildcard`, a list of times such as `30 2,14 * * *` also runs once at each of them when the clocks
+    // change. `sloppyRanges` accepts a step after a number, such as `0/5`, which Spring and Quartz use.
     const rules = { mode: "5-or-6-parts", fixedTimeRule: "no-wildcard", sloppyRanges: true } as const;
     times = new library!.Cron(cron, { timezone: timeZone, ...rules });
   } catch (cause) {

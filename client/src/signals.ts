@@ -4,7 +4,9 @@ import { setMaxListeners } from "node:events";
 
 import { type CallOptions, detached, type Limit, limited, LONGEST_TIMER_MS } from "@quorate/calls";
 
-/** Like `limited`, but any number of requests may listen to the limit at once, as when all keys of a prefix are read. */
+/**
+ * Like `limited`, but any number of requests may listen to the limit at once, as when all keys of a prefix are read.
+ */
 export function withLimit<T>(
   options: CallOptions | undefined,
   call: (limit: Limit | undefined) => Promise<T>,
@@ -53,8 +55,8 @@ export function orAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<
 }
 
 /**
- * Works like an `AbortController`, but creates its signal and its reason only if somebody asks for the signal. Most work under a lock
- * never does, and an error with its stack trace is the most expensive part of a free lock.
+ * Works like an `AbortController`, but creates its signal and its reason only if somebody asks for the signal. Most
+ * work under a lock never does, and an error with its stack trace is the most expensive part of a free lock.
  */
 export class LazyAbort {
   private controller: AbortController | undefined;
@@ -77,8 +79,9 @@ export class LazyAbort {
 }
 
 /**
- * Keeps Node from exiting until the timer is cleared. Leases and watches run in the background, so a call that waits for a lock, or a
- * leader that only waits for its signal, would otherwise leave Node with nothing to do, and its process would exit silently.
+ * Keeps Node from exiting until the timer is cleared. Leases and watches run in the background, so a call that waits
+ * for a lock, or a leader that only waits for its signal, would otherwise leave Node with nothing to do, and its
+ * process would exit silently.
  */
 export function keepProcessRunning(): NodeJS.Timeout {
   return setInterval(() => {}, LONGEST_TIMER_MS);

@@ -26,7 +26,8 @@ secretMounts: []
 operatorTokenSecret: ""
 
 tls:
-  # Encrypts all connections. Choose this at installation, because members with and without TLS cannot talk to each other.
+  # Encrypts all connections. Choose this at installation, because members with and without TLS cannot talk to each
+  # other.
   enabled: false
   # Whether clients need a certificate, too.
   clientCertAuth: true
@@ -52,7 +53,8 @@ backup:
   schedule: "17 */6 * * *"
   # Number of backups to keep on the volume. Older ones are deleted after each successful backup.
   keep: 8
-  # Name of your own PersistentVolumeClaim. If it is empty, the chart creates one, which `helm uninstall` leaves in place.
+  # Name of your own PersistentVolumeClaim. If it is empty, the chart creates one, which `helm uninstall` leaves in
+  # place.
   claimName: ""
   size: 20Gi
   className: ""
@@ -82,8 +84,8 @@ networkPolicy:
     - namespaceSelector:
         matchLabels: { kubernetes.io/metadata.name: monitoring }
 
-# Makes the API server itself refuse to shrink the cluster, which also covers `kubectl scale`, `helm rollback` and Argo CD.
-# It is off by default, because creating a ValidatingAdmissionPolicy needs cluster-wide rights.
+# Makes the API server itself refuse to shrink the cluster, which also covers `kubectl scale`, `helm rollback` and Argo
+# CD. It is off by default, because creating a ValidatingAdmissionPolicy needs cluster-wide rights.
 admissionPolicy: false
 
 # The DNS domain of your Kubernetes cluster.

@@ -11,8 +11,9 @@ export interface SearchResult {
 }
 
 /**
- * The change hook. A call can be repeated or late, so only a higher version replaces a row. A deleted note gets a row without text, which
- * searches skip, so that a late call cannot index it again. If your application deletes rows, insert none when `isDeleted` is set.
+ * The change hook. A call can be repeated or late, so only a higher version replaces a row. A deleted note gets a row
+ * without text, which searches skip, so that a late call cannot index it again. If your application deletes rows,
+ * insert none when `isDeleted` is set.
  */
 export async function index(db: Pool, { document, version, text }: DocumentChange) {
   await db.query(

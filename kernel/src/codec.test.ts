@@ -46,8 +46,8 @@ function plain<T>(fields: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<
 
 const coordinate = fc.integer({ min: -(2 ** 52), max: 2 ** 52 - 1 });
 /**
- * Strings of any code points except surrogates. fast-check's own unit `binary` gives the same, but first spends a second
- * on a table of all code points.
+ * Strings of any code points except surrogates. fast-check's own unit `binary` gives the same, but first spends a
+ * second on a table of all code points.
  */
 const anyText = fc.string({
   unit: fc

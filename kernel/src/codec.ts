@@ -418,10 +418,10 @@ export function union<T extends { readonly type: string }>(members: {
 }
 
 /**
- * Wraps the codec of a message that untrusted peers may send. An item of one byte can become an object of a hundred, so the
- * message's length alone does not bound the memory that decoding takes. The wrapped codec refuses a message whose lists
- * have more than `items` items together, or that has a text of more than `textBytes` bytes. It also refuses integers
- * that are padded with zeros, so that each value has only one encoding.
+ * Wraps the codec of a message that untrusted peers may send. An item of one byte can become an object of a hundred, so
+ * the message's length alone does not bound the memory that decoding takes. The wrapped codec refuses a message whose
+ * lists have more than `items` items together, or that has a text of more than `textBytes` bytes. It also refuses
+ * integers that are padded with zeros, so that each value has only one encoding.
  */
 export function strict<T>(codec: Codec<T>, limits: { readonly items: number; readonly textBytes: number }): Codec<T> {
   return {

@@ -9,11 +9,13 @@ type JsonClass = Function & { readonly prototype: { toJSON(): Json } };
 /**
  * Returns a deep copy of `value`. Properties with the value `undefined` are left out.
  * @param path - Where the value is located. Error messages begin with this path.
- * @param accepted - A class whose instances are replaced by their JSON form, because that serves the caller just as well.
+ * @param accepted - A class whose instances are replaced by their JSON form, because that serves the caller just as
+ *   well.
  * @throws TypeError if JSON would change the value.
  */
 export function jsonCopy<T>(value: T, path: readonly string[], accepted?: JsonClass): T {
-  // The cast is safe because the copy has the same structure as the value, except where the caller has accepted a change.
+  // The cast is safe because the copy has the same structure as the value, except where the caller has accepted a
+  // change.
   return value === undefined ? value : (copyAt(value, [...path], accepted) as T);
 }
 

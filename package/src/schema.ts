@@ -13,9 +13,9 @@ export interface SchemaOptions {
 }
 
 /**
- * Returns the SQL statements that create the tables of one part of Quorate, for use in a migration. They are the ones that
- * `quorate schema` prints, and are safe to repeat. Several instances may send them at once, outside a transaction or in one
- * at the default level, READ COMMITTED.
+ * Returns the SQL statements that create the tables of one part of Quorate, for use in a migration. They are the ones
+ * that `quorate schema` prints, and are safe to repeat. Several instances may send them at once, outside a transaction
+ * or in one at the default level, READ COMMITTED.
  * @param part - `client` for `connect`, `documents` for `Documents`, or `transactions` for `quorate/transactions`.
  * @param url - The database's address. Only its scheme and the database's name matter.
  * @throws TypeError unless `url` is the address of a database on which that part runs

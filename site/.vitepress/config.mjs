@@ -55,7 +55,8 @@ export default {
       // Add `v-pre`, because Vue would otherwise evaluate `{{ … }}` in inline code.
       const render = rules.code_inline;
       rules.code_inline = (...all) => rewritten(render(...all), /<code/, "<code v-pre");
-      // Mark the range in a benchmark's figure, such as "12 ms (9–15)", so that the style can give it a line of its own.
+      // Mark the range in a benchmark's figure, such as "12 ms (9–15)", so that the style can give it a line of its
+      // own.
       const renderText = rules.text;
       rules.text = (...all) =>
         renderText(...all).replace(/^([\d,.]+ \S+) (\([\d,.]+–[\d,.]+\))$/, '$1 <span class="range">$2</span>');

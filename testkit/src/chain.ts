@@ -5,8 +5,8 @@ import { localChain } from "@quorate/ethereum";
 import type { Cluster, ClusterOptions, NodeName } from "./cluster.ts";
 
 /**
- * Returns the options of a `Cluster` whose nodes are the independent validators of a new chain. A node that the test launches
- * under a further name gets only the chain's `--validators`.
+ * Returns the options of a `Cluster` whose nodes are the independent validators of a new chain. A node that the test
+ * launches under a further name gets only the chain's `--validators`.
  */
 export function chainBy(kind: string, options: ClusterOptions = {}): ClusterOptions {
   const flagsOf = (name: NodeName, cluster: Cluster): readonly string[] => {

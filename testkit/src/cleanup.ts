@@ -8,8 +8,9 @@ import type { TestContext } from "node:test";
 const endings = new WeakMap<TestContext, (() => unknown)[]>();
 
 /**
- * Registers a cleanup function to run when the test ends. Cleanups run in reverse order of registration. If one fails, the
- * test fails with its error, and the others still run, because whatever they leave open would keep the process from ending.
+ * Registers a cleanup function to run when the test ends. Cleanups run in reverse order of registration. If one fails,
+ * the test fails with its error, and the others still run, because whatever they leave open would keep the process from
+ * ending.
  */
 export function atEnd(t: TestContext, end: () => unknown): void {
   const known = endings.get(t);
@@ -30,8 +31,8 @@ export function atEnd(t: TestContext, end: () => unknown): void {
 }
 
 /**
- * A directory that is removed at the end of the test. Stop whatever writes to it with {@link atEnd}. A `t.after` would run only after
- * the removal, which fails if a file appears meanwhile, and Node then skips the remaining hooks.
+ * A directory that is removed at the end of the test. Stop whatever writes to it with {@link atEnd}. A `t.after` would
+ * run only after the removal, which fails if a file appears meanwhile, and Node then skips the remaining hooks.
  */
 export function temporaryDirectory(t: TestContext): string {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-"));
@@ -40,7 +41,10 @@ export function temporaryDirectory(t: TestContext): string {
   return directory;
 }
 
-/** Replaces `to` by a copy of a data directory, without the sockets and temporary files that come and go while its node runs. */
+/**
+ * Replaces `to` by a copy of a data directory, without the sockets and temporary files that come and go while its node
+ * runs.
+ */
 export function copyDataDirectory(from: string, to: string): void {
   fs.rmSync(to, { recursive: true, force: true });
   const filter = (file: string): boolean =>

@@ -61,8 +61,8 @@ export type EngineName = (typeof ENGINES)[number];
 let turn = 0;
 
 /**
- * Registers a test for the consensus engines. It runs on every engine, unless `QUORATE_SEEDS` asks for a short run. Then it
- * runs on one, and successive tests rotate through the engines.
+ * Registers a test for the consensus engines. It runs on every engine, unless `QUORATE_SEEDS` asks for a short run.
+ * Then it runs on one, and successive tests rotate through the engines.
  */
 export function testOnEngines(title: string, body: (engine: EngineName, context: TestContext) => Promise<void>): void {
   const isLong = process.env["QUORATE_SEEDS"] === undefined;
@@ -212,7 +212,10 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
     this.clockFiles.set(name, file);
   }
 
-  /** Sets what a node finds when it looks up names that end in `.test`. The first call for a node takes effect at its next start. */
+  /**
+   * Sets what a node finds when it looks up names that end in `.test`. The first call for a node takes effect at its
+   * next start.
+   */
   setNames(name: NodeName, answers: NameAnswers): void {
     this.nameTables.set(name, new NameTable(`${this.dataDir(name)}.names`, answers));
   }

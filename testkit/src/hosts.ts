@@ -26,7 +26,9 @@ const PEER_SUBNET = "198.19.0";
 const FIRST_HOST = 10;
 const MTU = 1500;
 
-/** Returns a command line that runs `command` in new namespaces, or undefined if this user or system cannot make them. */
+/**
+ * Returns a command line that runs `command` in new namespaces, or undefined if this user or system cannot make them.
+ */
 export function inOwnNamespaces(command: readonly string[]): readonly string[] | undefined {
   const [program, ...args] = [...UNSHARE, "ip", "link", "add", "probe", "type", "bridge"];
   const isPossible = spawnSync(program, args, { stdio: "ignore" }).status === 0;
@@ -144,7 +146,10 @@ export class Hosts {
     }
   }
 
-  /** Limits the rate at which each host receives from the others; `{}` removes the limit. Packets queue for up to `delayMs`. */
+  /**
+   * Limits the rate at which each host receives from the others; `{}` removes the limit. Packets queue for up to
+   * `delayMs`.
+   */
   throttle({ bitsPerSecond, delayMs = 100 }: Speed): void {
     const queue = bitsPerSecond === undefined ? "pfifo" : `tbf rate ${bitsPerSecond}bit burst 64k latency ${delayMs}ms`;
     for (const host of this.numbers.keys()) {

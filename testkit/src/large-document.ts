@@ -27,8 +27,8 @@ export function manyMaps(count: number): Uint8Array {
 }
 
 /**
- * Sends an update as y-websocket does. Unlike `quorate documents import` it has no deadline, and the update keeps its ids.
- * Resolves to "" when the node has stored it, or to the reason why it has closed the connection.
+ * Sends an update as y-websocket does. Unlike `quorate documents import` it has no deadline, and the update keeps its
+ * ids. Resolves to "" when the node has stored it, or to the reason why it has closed the connection.
  * @param http - `host:port` of the node.
  */
 export async function storeUpdate(http: string, name: string, update: Uint8Array): Promise<string> {

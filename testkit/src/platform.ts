@@ -19,7 +19,9 @@ export const NEEDS_OWN_ADDRESS: Needs = {
 };
 export const NEEDS_WINDOWS: Needs = { skip: !IS_WINDOWS && "only Windows behaves like this" };
 
-/** Escapes a path for a Java properties file such as `zoo.cfg`, in which a single backslash begins an escape sequence. */
+/**
+ * Escapes a path for a Java properties file such as `zoo.cfg`, in which a single backslash begins an escape sequence.
+ */
 export function inProperties(file: string): string {
   return file.replaceAll("\\", "\\\\");
 }

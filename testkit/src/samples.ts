@@ -1,9 +1,9 @@
 /**
- * Compares a codec with its stored samples in `tests/data/samples`. A change to both an encoder and its decoder passes every
- * round-trip test, but leaves a release unable to read the disks and messages of the release before it.
+ * Compares a codec with its stored samples in `tests/data/samples`. A change to both an encoder and its decoder passes
+ * every round-trip test, but leaves a release unable to read the disks and messages of the release before it.
  *
- * Each line of a file has an encoding in hexadecimal, and then its value as JSON. With `QUORATE_SAMPLES=write`, the test
- * appends the samples that are missing. It never changes an existing line.
+ * Each line of a file has an encoding in hexadecimal, and then its value as JSON. With `QUORATE_SAMPLES=write`, the
+ * test appends the samples that are missing. It never changes an existing line.
  */
 
 import assert from "node:assert/strict";
@@ -13,22 +13,22 @@ import { test } from "node:test";
 import { type Codec, decode, encode, MalformedInput, Reader } from "@quorate/kernel";
 
 /**
- * The search tries all bytes below these values. A message's first byte can be high, because each engine has its own range of
- * tags. The unions inside a message count from 0 or 1.
+ * The search tries all bytes below these values. A message's first byte can be high, because each engine has its own
+ * range of tags. The unions inside a message count from 0 or 1.
  */
 const [OUTER_TAGS, INNER_TAGS] = [256, 24];
 /** Bytes that complete a truncated encoding. Zeros make all further fields empty, and ones give each list one item. */
 const PADDINGS = [Buffer.alloc(400, 0), Buffer.alloc(400, 1)];
 /**
- * The search also tries these in each place, because small values look the same in many encodings. They are variable-length
- * integers of 9, 41 and 62 bits, and the text "é" with its length.
+ * The search also tries these in each place, because small values look the same in many encodings. They are
+ * variable-length integers of 9, 41 and 62 bits, and the text "é" with its length.
  */
 const WIDE_VALUES = ["ad02", "818283848526", "818283848586878829", "02c3a9"].map((hex) => Buffer.from(hex, "hex"));
 
 /**
- * Registers a test that the codec reads and writes each stored sample as before, and that each of its variants has a sample.
- * The search cannot guess bytes that must themselves be a valid encoding, as in a log entry with a configuration. Add such a
- * sample by hand.
+ * Registers a test that the codec reads and writes each stored sample as before, and that each of its variants has a
+ * sample. The search cannot guess bytes that must themselves be a valid encoding, as in a log entry with a
+ * configuration. Add such a sample by hand.
  */
 export function testSamples<T>(title: string, codec: Codec<T>): void {
   void test(`${title} are encoded as in the stored samples`, () => {
@@ -51,8 +51,8 @@ export function testSamples<T>(title: string, codec: Codec<T>): void {
 }
 
 /**
- * Finds values for the variants of a codec, so that nobody has to remember to list a new one. Like a fuzzer, it changes one byte
- * of a known encoding at a time, and keeps the result if the decoder makes something new of it.
+ * Finds values for the variants of a codec, so that nobody has to remember to list a new one. Like a fuzzer, it changes
+ * one byte of a known encoding at a time, and keeps the result if the decoder makes something new of it.
  */
 function explore<T>(codec: Codec<T>): readonly T[] {
   const [seen, found] = [new Set<string>(), [] as T[]];
@@ -85,8 +85,8 @@ function* mutationsOf(encoding: Uint8Array, from: number): Generator<{ input: Ui
 }
 
 /**
- * Adds the variants in a value to `seen`, and returns whether any was new. A variant is a field, such as `put.prevKv`, together
- * with the kind of value that it holds.
+ * Adds the variants in a value to `seen`, and returns whether any was new. A variant is a field, such as `put.prevKv`,
+ * together with the kind of value that it holds.
  */
 function addVariants(seen: Set<string>, value: unknown, field = ""): boolean {
   const before = seen.size;
@@ -98,7 +98,8 @@ function addVariants(seen: Set<string>, value: unknown, field = ""): boolean {
   } else {
     // Only the innermost names count, or a recursive codec would have endless variants.
     const owner = `${field.split(".").at(-1)} ${"type" in value ? String(value.type) : ""}`;
-    // The keys of a dictionary are data, which has endless variants too. The search never makes one that looks like a field's name.
+    // The keys of a dictionary are data, which has endless variants too. The search never makes one that looks like a
+    // field's name.
     for (const [key, part] of Object.entries(value))
       addVariants(seen, part, `${owner}.${/^[a-z]/i.test(key) ? key : "*"}`);
   }

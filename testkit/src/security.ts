@@ -11,7 +11,9 @@ type Flags = Readonly<Record<string, string>>;
 
 /** A DNS name that the certificates of all nodes' client ports have. */
 export const CLUSTER_NAME = "cluster.test";
-/** `@grpc/grpc-js` needs these options to reach our nodes over TLS, because on Node 26 it cannot verify an IP address. */
+/**
+ * `@grpc/grpc-js` needs these options to reach our nodes over TLS, because on Node 26 it cannot verify an IP address.
+ */
 export const GRPC_JS_OPTIONS: Readonly<Record<string, string>> = { "grpc.ssl_target_name_override": CLUSTER_NAME };
 
 export class Security {

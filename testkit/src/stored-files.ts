@@ -1,6 +1,7 @@
 /**
- * Stored samples of whole formats, such as a data directory or a saved replica. A test gets what an earlier build has written, and checks
- * that this build still works with it. With `QUORATE_SAMPLES=write`, a sample that is missing is written first. None is ever changed.
+ * Stored samples of whole formats, such as a data directory or a saved replica. A test gets what an earlier build has
+ * written, and checks that this build still works with it. With `QUORATE_SAMPLES=write`, a sample that is missing is
+ * written first. None is ever changed.
  */
 
 import assert from "node:assert/strict";

@@ -1,6 +1,6 @@
 /**
- * Stored samples of the tables that Quorate keeps in a team's database. A sample is a dump in `tests/data/tables` that an earlier build
- * has written. A test restores it, and checks that this build still works on it.
+ * Stored samples of the tables that Quorate keeps in a team's database. A sample is a dump in `tests/data/tables` that
+ * an earlier build has written. A test restores it, and checks that this build still works on it.
  */
 
 import assert from "node:assert/strict";
@@ -25,14 +25,18 @@ export interface StoredTables {
   readonly version: number;
   /** The address of a database without the part's tables, with a password. It begins with `postgres:` or `mysql:`. */
   readonly url: string;
-  /** Puts the sample's data into the database through the part's public calls, and closes its clients. It runs only to write the sample. */
+  /**
+   * Puts the sample's data into the database through the part's public calls, and closes its clients. It runs only to
+   * write the sample.
+   */
   readonly fill: () => Promise<void>;
 }
 
 /**
- * Restores a sample. With `QUORATE_SAMPLES=write`, it first writes one that is missing, but it never changes an existing one.
- * @throws AssertionError if this build has changed the part's statements without raising their version, because running databases
- *   would never get that change.
+ * Restores a sample. With `QUORATE_SAMPLES=write`, it first writes one that is missing, but it never changes an
+ * existing one.
+ * @throws AssertionError if this build has changed the part's statements without raising their version, because running
+ *   databases would never get that change.
  */
 export async function restoreTables({ tables, version, url, fill }: StoredTables): Promise<void> {
   const isPostgres = url.startsWith("postgres");
@@ -63,7 +67,10 @@ async function takeFromPostgres(url: string, schema: string): Promise<string> {
   return dump.replaceAll(/^(\\(un)?restrict |SET \w*timeout|--).*\n/gm, "").replaceAll(/\n{3,}/g, "\n\n");
 }
 
-/** Dumps the database with our tables, and drops it. The dump does not name it, so that it can be restored beside any database. */
+/**
+ * Dumps the database with our tables, and drops it. The dump does not name it, so that it can be restored beside any
+ * database.
+ */
 function takeFromMySql(url: string): Promise<string> {
   return inMySql(url, async (db, schema) => {
     // The cast is safe, because each of these statements returns rows, and `rowsAsArray` makes them arrays.

@@ -1,4 +1,6 @@
-/** Loaded before a program with `--import`: sets its `Date` ahead by the milliseconds in the file `WRONG_CLOCK_FILE`. */
+/**
+ * Loaded before a program with `--import`: sets its `Date` ahead by the milliseconds in the file `WRONG_CLOCK_FILE`.
+ */
 
 import fs from "node:fs";
 

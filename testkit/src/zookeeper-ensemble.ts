@@ -13,7 +13,10 @@ import { Servers } from "./servers.ts";
 import { until } from "./wait.ts";
 
 export interface EnsembleOptions {
-  /** A version of Apache ZooKeeper; 3.8 is Debian's, and 3.4 needs the peer `zookeeper-3.4`. Default: the servers are `quorate zookeeper`. */
+  /**
+   * A version of Apache ZooKeeper; 3.8 is Debian's, and 3.4 needs the peer `zookeeper-3.4`. Default: the servers are
+   * `quorate zookeeper`.
+   */
   readonly apache?: "3.4" | "3.8" | "3.9";
   /** Number of servers, by default three. They are numbered from 1. A single server runs standalone. */
   readonly size?: number;
@@ -222,7 +225,10 @@ export class Ensemble extends Servers<number> {
   }
 }
 
-/** The class path of ZooKeeper 3.9. Its own jar comes last, because that jar's manifest adds the system's older libraries. */
+/**
+ * The class path of ZooKeeper 3.9. Its own jar comes last, because that jar's manifest adds the system's older
+ * libraries.
+ */
 export function zookeeperClassPath(): string {
   const parts = ["jars/*", "usr/share/java/zookeeper-jute.jar", "usr/share/java/zookeeper.jar"];
   return parts.map((part) => peerFile("zookeeper", part)).join(":");

@@ -1,5 +1,5 @@
-// Makes zookeeper-files.json.gz for the quick tests of the conversion: the files that real ZooKeeper servers have written
-// with each setting that changes their format, and what each server said about its tree before it was killed.
+// Makes zookeeper-files.json.gz for the quick tests of the conversion: the files that real ZooKeeper servers have
+// written with each setting that changes their format, and what each server said about its tree before it was killed.
 // Needs a build, and `npm run peers -- debian zookeeper zookeeper-3.4`.
 
 import assert from "node:assert/strict";

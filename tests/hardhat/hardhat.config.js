@@ -1,6 +1,6 @@
 /**
- * `QUORATE_URL`: the node to test. `QUORATE_KEYS`: private keys, for a node that signs for no account. `QUORATE_CONFIRMATIONS`: how
- * many blocks the tests wait for, one of them with the transaction.
+ * `QUORATE_URL`: the node to test. `QUORATE_KEYS`: private keys, for a node that signs for no account.
+ * `QUORATE_CONFIRMATIONS`: how many blocks the tests wait for, one of them with the transaction.
  */
 
 // oxlint-disable-next-line import/no-unassigned-import -- a plugin of Hardhat, which registers itself

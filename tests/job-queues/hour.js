@@ -1,4 +1,7 @@
-/** An hour of pg-boss, with two workers. Every five minutes, one job is delayed, one fails twice, and one is so slow that it expires. */
+/**
+ * An hour of pg-boss, with two workers. Every five minutes, one job is delayed, one fails twice, and one is so slow
+ * that it expires.
+ */
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,4 +1,7 @@
-/** Prints how many times faster than real time an hour of pg-boss runs, for `bench/src/package/simulate-postgres.bench.ts`. */
+/**
+ * Prints how many times faster than real time an hour of pg-boss runs, for
+ * `bench/src/package/simulate-postgres.bench.ts`.
+ */
 
 import { simulate } from "quorate/testing";
 

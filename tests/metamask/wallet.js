@@ -1,6 +1,7 @@
 /**
- * The controllers of MetaMask that use a node, connected as in its browser extension. The user interface and the services of its
- * maker are missing. The test bundles this file for a browser, and calls its functions in place of the user.
+ * The controllers of MetaMask that use a node, connected as in its browser extension. The user interface and the
+ * services of its maker are missing. The test bundles this file for a browser, and calls its functions in place of the
+ * user.
  */
 
 // oxlint-disable-next-line import/no-unassigned-import -- the other packages need its variables
@@ -17,7 +18,9 @@ import { TransactionController } from "@metamask/transaction-controller";
 
 const root = new Messenger({ namespace: "Root" });
 
-/** States of the parts that send nothing to a node: a wallet that is online, with no settings from the maker's servers. */
+/**
+ * States of the parts that send nothing to a node: a wallet that is online, with no settings from the maker's servers.
+ */
 const states = {
   AccountsController: { internalAccounts: { accounts: {} } },
   ConfigRegistryController: { configs: { networks: {} } },

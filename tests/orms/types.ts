@@ -1,4 +1,6 @@
-/** Compiles only if each handle has exactly its ORM's own type. The test of the guides' types runs the compiler on it. */
+/**
+ * Compiles only if each handle has exactly its ORM's own type. The test of the guides' types runs the compiler on it.
+ */
 
 import type { MikroORM } from "@mikro-orm/postgresql";
 import type { Prisma, PrismaClient } from "@prisma/client";

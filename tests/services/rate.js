@@ -1,6 +1,7 @@
 /**
- * Runs the Express shop's seeds twice, for `bench/src/package/simulate-postgres.bench.ts`. It prints the speed of the second
- * pass, and how many seeds gave the same results at the same virtual times in both. Its arguments are the number of seeds and the database's clock.
+ * Runs the Express shop's seeds twice, for `bench/src/package/simulate-postgres.bench.ts`. It prints the speed of the
+ * second pass, and how many seeds gave the same results at the same virtual times in both. Its arguments are the number
+ * of seeds and the database's clock.
  */
 
 import { simulate } from "quorate/testing";

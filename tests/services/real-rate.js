@@ -1,6 +1,6 @@
 /**
- * Runs the story of `rate.js` without the simulator and without faults: on real sockets, with new servers and pools for each
- * run. It uses the database in `DATABASE_URL` directly.
+ * Runs the story of `rate.js` without the simulator and without faults: on real sockets, with new servers and pools for
+ * each run. It uses the database in `DATABASE_URL` directly.
  */
 
 import { once } from "node:events";

@@ -1,4 +1,7 @@
-/** An Express shop that tops up wallets, and a bank on Fastify. Neither knows of the simulator. `flaw` chooses a planted bug. */
+/**
+ * An Express shop that tops up wallets, and a bank on Fastify. Neither knows of the simulator. `flaw` chooses a planted
+ * bug.
+ */
 
 import axios from "axios";
 import express from "express";

@@ -4,7 +4,8 @@ import path from "node:path";
 import { build } from "rolldown";
 
 /**
- * Bundles TypeScript sources, so that the compiler need not have run. Fails on any warning, such as for a missing import.
+ * Bundles TypeScript sources, so that the compiler need not have run. Fails on any warning, such as for a missing
+ * import.
  *
  * @returns The files that went into the bundle, relative to the root.
  */

@@ -1,7 +1,7 @@
 /**
- * The code for servers uses these instead of global ones that test runners replace. Clients and nodes talk over real sockets,
- * so their timeouts and heartbeats need real time, also in a test with fake timers. The bundler imports them into each
- * module that uses such a global (see server-code.mjs).
+ * The code for servers uses these instead of global ones that test runners replace. Clients and nodes talk over real
+ * sockets, so their timeouts and heartbeats need real time, also in a test with fake timers. The bundler imports them
+ * into each module that uses such a global (see server-code.mjs).
  */
 
 // Jest runs modules in a context of their own, and leaves the main one as it is.

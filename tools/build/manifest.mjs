@@ -17,7 +17,9 @@ export const entries = Object.entries(manifest.exports).flatMap(([subpath, files
   return { subpath, name, source, types, isPortable: PORTABLE.test(name) };
 });
 
-/** The third-party packages that are installed with the package. All others that it imports are bundled, or are peers. */
+/**
+ * The third-party packages that are installed with the package. All others that it imports are bundled, or are peers.
+ */
 export const dependencies = Object.entries(manifest.dependencies).filter(([name]) => !name.startsWith("@quorate/"));
 
 // The compiler has not run yet, so strip the types of the one source file that the build needs.

@@ -1,8 +1,8 @@
 /**
  * A running node needs files that it does not load with `require`: its worker threads, its status page, lmdb's
- * binary and the library for regular expressions. Bundlers leave such files behind, and so do the tools that copy only the files in use, such as the
- * `standalone` output of Next.js. This module generates `node-files.js`, which reports a clear error inside a bundle,
- * and names those files so that the copying tools find them.
+ * binary and the library for regular expressions. Bundlers leave such files behind, and so do the tools that copy only
+ * the files in use, such as the `standalone` output of Next.js. This module generates `node-files.js`, which reports a
+ * clear error inside a bundle, and names those files so that the copying tools find them.
  */
 import { writeFileSync } from "node:fs";
 

@@ -25,8 +25,9 @@ const WORKERS = [
 ];
 const COMMAND = "apps/cli/src/quorate.ts";
 /**
- * Most applications load only the client, so all that it imports goes into one chunk, and all that its backend for etcd adds into
- * a second. By itself, the bundler would spread that over some forty files, one for each combination of entry points that share a module.
+ * Most applications load only the client, so all that it imports goes into one chunk, and all that its backend for etcd
+ * adds into a second. By itself, the bundler would spread that over some forty files, one for each combination of entry
+ * points that share a module.
  */
 const CLIENT_CHUNKS = [
   { name: "client", test: /\bclient[\\/]src[\\/]quorate\.ts$/, priority: 1 },
@@ -97,9 +98,10 @@ function withPortableLoading(code, { fileName, imports, dynamicImports }) {
 }
 
 /**
- * Generates a statement that returns an EthereumJS package's build as ES modules. A plain `require` gets the CommonJS build,
- * which reads each imported constant through getters, and so executes contracts more slowly (decision 0098). The statement
- * does nothing if the ES modules are missing, as they are after a tool such as Next.js has copied only the files that it traced.
+ * Generates a statement that returns an EthereumJS package's build as ES modules. A plain `require` gets the CommonJS
+ * build, which reads each imported constant through getters, and so executes contracts more slowly (decision 0098). The
+ * statement does nothing if the ES modules are missing, as they are after a tool such as Next.js has copied only the
+ * files that it traced.
  */
 function returnOfEsModule(specifier) {
   const file = rewritten(createRequire(import.meta.url).resolve(specifier), ...TO_ES_MODULE);

@@ -18,7 +18,8 @@ export function bundledPackages(inputs) {
 
 /**
  * Returns a bill of materials in the CycloneDX format. `npm audit` and other scanners find packages by their manifests,
- * which bundling removes. The document has no time and no serial number, so that the same commit gives the same tarball.
+ * which bundling removes. The document has no time and no serial number, so that the same commit gives the same
+ * tarball.
  */
 export function billOfMaterials(manifest, packages) {
   const own = componentOf(manifest);

@@ -1,4 +1,7 @@
-/** The licences of the packages that a bundle contains. Packages with the same terms share one copy, below their copyright lines. */
+/**
+ * The licences of the packages that a bundle contains. Packages with the same terms share one copy, below their
+ * copyright lines.
+ */
 import { readdirSync, readFileSync } from "node:fs";
 
 /** Matches the lines that differ between copies of one licence: its title and its copyright lines. */

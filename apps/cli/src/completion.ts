@@ -58,8 +58,8 @@ function contextsOf(command: Command, path: readonly string[]): readonly Complet
 }
 
 /**
- * Generates the script for bash. The script collects the subcommands typed so far in `context`, and offers the words that
- * can follow them.
+ * Generates the script for bash. The script collects the subcommands typed so far in `context`, and offers the words
+ * that can follow them.
  */
 function bash(contexts: readonly CompletionContext[]): string {
   const known = contexts.filter(({ path }) => path.length > 0).map(({ path }) => path.join(" "));

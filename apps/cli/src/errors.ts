@@ -1,8 +1,8 @@
 /** The errors that commands report, and their exit statuses. */
 
 /**
- * The command's exit statuses. `bug` is an internal error, and `transient` is a temporary failure that is worth a retry.
- * `noProgram` and `lockLost` mean that a program run under a lock could not be started, or lost its lock.
+ * The command's exit statuses. `bug` is an internal error, and `transient` is a temporary failure that is worth a
+ * retry. `noProgram` and `lockLost` mean that a program run under a lock could not be started, or lost its lock.
  */
 export const EXIT = { fine: 0, failed: 1, usage: 2, noProgram: 69, bug: 70, transient: 75, lockLost: 76 } as const;
 

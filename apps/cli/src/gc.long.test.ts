@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import { test } from "node:test";
 
-/** Runs a process that keeps allocating objects that survive a while, and returns its young generation's largest size. */
+/**
+ * Runs a process that keeps allocating objects that survive a while, and returns its young generation's largest size.
+ */
 function peakYoungMegabytes(setUp: string): number {
   const program = `
     import { setImmediate } from "node:timers/promises";

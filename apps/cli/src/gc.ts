@@ -63,7 +63,8 @@ export function limitYoungGeneration(): void {
   if (/semi.space/.test(options)) return;
   let mayGrow = true;
   const observer = new PerformanceObserver(() => {
-    // `space_size` is no measure of the room, because from Node 24 on it counts only the pages that V8 is using just now.
+    // `space_size` is no measure of the room, because from Node 24 on it counts only the pages that V8 is using just
+    // now.
     const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
     const isSmall = young === undefined || young.space_used_size + young.space_available_size < SEMI_SPACE_BYTES;
     if (isSmall !== mayGrow) setFlagsFromString(`--semi-space-growth-factor=${isSmall ? 2 : 1}`);

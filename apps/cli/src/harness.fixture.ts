@@ -45,8 +45,8 @@ export async function ask(...args: readonly string[]): Promise<Ran> {
 export class Running extends Program {
   constructor(t: TestContext, args: readonly string[], env?: Variables) {
     super(process.execPath, [COMMAND, ...args], env, { stdio: ["ignore", "pipe", "pipe"] });
-    // If the command ignores SIGTERM, `terminate` times out and the test fails. Kill the command then, because a running
-    // child would keep the test's process from exiting.
+    // If the command ignores SIGTERM, `terminate` times out and the test fails. Kill the command then, because a
+    // running child would keep the test's process from exiting.
     atEnd(t, () => this.terminate().finally(() => this.kill()));
   }
 

@@ -108,7 +108,9 @@ function hasOption(command: Command, flag: string): boolean {
   return isOwn || command.commands.some((each) => hasOption(each, flag));
 }
 
-/** Returns the innermost command that the user has named. The parser leaves each command's remaining words in `args`. */
+/**
+ * Returns the innermost command that the user has named. The parser leaves each command's remaining words in `args`.
+ */
 function lastCommand(command: Command): Command {
   const next = command.commands.find((each) => each.name() === command.args[0]);
   return next === undefined ? command : lastCommand(next);

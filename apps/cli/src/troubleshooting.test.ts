@@ -1,4 +1,7 @@
-/** Keeps docs/troubleshooting.md in step with the code: its entries, the messages that it quotes, and the pointers to it. */
+/**
+ * Keeps docs/troubleshooting.md in step with the code: its entries, the messages that it quotes, and the pointers to
+ * it.
+ */
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

@@ -9,7 +9,10 @@ import { nodeSettings } from "./settings/node-settings.ts";
 
 /** A validator whose key nobody has. */
 const NOBODY = `0x${"1".repeat(40)}`;
-/** Proof of work needs neither a founding nor a download, so such a node has a state at once. Without a key, it mines nothing. */
+/**
+ * Proof of work needs neither a founding nor a download, so such a node has a state at once. Without a key, it mines
+ * nothing.
+ */
 const IDLE = { chain: "proof-of-work", validators: NOBODY };
 
 /** Starts a node of a chain that cannot advance, and returns the address of its HTTP port. */

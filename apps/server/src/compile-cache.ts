@@ -1,6 +1,7 @@
 /**
- * Node's compile cache, which keeps V8's bytecode between the starts of a node. Node 20 has none, so these calls do nothing there.
- * The cache is in `NODE_COMPILE_CACHE`, or else in the temporary directory. A node that cannot write there just starts without it.
+ * Node's compile cache, which keeps V8's bytecode between the starts of a node. Node 20 has none, so these calls do
+ * nothing there. The cache is in `NODE_COMPILE_CACHE`, or else in the temporary directory. A node that cannot write
+ * there just starts without it.
  */
 
 import module from "node:module";
@@ -8,14 +9,18 @@ import module from "node:module";
 // The cast is needed because we compile against the types of Node 20.
 const cache = module as { enableCompileCache?: () => void; flushCompileCache?: () => void };
 
-/** Uses the cache for the modules that this thread loads from now on. A worker thread does not inherit that from its parent. */
+/**
+ * Uses the cache for the modules that this thread loads from now on. A worker thread does not inherit that from its
+ * parent.
+ */
 export function useCompileCache(): void {
   cache.enableCompileCache?.();
 }
 
 /**
- * Writes what this thread has compiled so far. Node would write it only when the thread exits, so a node that is killed would never
- * have a cache. Call it before changing a flag of V8, because V8 rejects code that was saved under other flags.
+ * Writes what this thread has compiled so far. Node would write it only when the thread exits, so a node that is killed
+ * would never have a cache. Call it before changing a flag of V8, because V8 rejects code that was saved under other
+ * flags.
  */
 export function saveCompileCache(): void {
   cache.flushCompileCache?.();

@@ -262,8 +262,8 @@ export class RunningNode {
   readonly host: Node["host"] = (options) => this.node.host(options);
 
   /**
-   * Simulates a network partition for tests: drops all messages to and from exactly these nodes. A member is given by its name,
-   * and an independent node by the `host:port` under which this node lists it.
+   * Simulates a network partition for tests: drops all messages to and from exactly these nodes. A member is given by
+   * its name, and an independent node by the `host:port` under which this node lists it.
    */
   async partitionFrom(nodes: readonly string[]): Promise<void> {
     if (this.options.settings.independence === undefined) return this.node.partitionFrom(new Set(nodes));
@@ -325,8 +325,8 @@ export class RunningNode {
 
   /**
    * Writes to the data directory the settings that later starts must keep, and the description of a cluster that the
-   * node has just joined. Later starts then need not wait for a member's answer, and are checked against these settings, even if this start
-   * fails.
+   * node has just joined. Later starts then need not wait for a member's answer, and are checked against these
+   * settings, even if this start fails.
    */
   private save(): void {
     const { dataDir, kept, joinedCluster } = this.options.settings;

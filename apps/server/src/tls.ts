@@ -57,8 +57,8 @@ export function memberRequestTls(certificates: Certificates): ClientTls | HostTl
 }
 
 /**
- * Returns the options for requests to peer ports. Their certificates name members instead of hosts, and a node that joins does
- * not know those names yet. So any certificate from the members' CA is accepted.
+ * Returns the options for requests to peer ports. Their certificates name members instead of hosts, and a node that
+ * joins does not know those names yet. So any certificate from the members' CA is accepted.
  */
 function anyMember({ cert, key, ca }: PeerTls): HostTls {
   return { cert, key, ca, checkServerIdentity: () => undefined };

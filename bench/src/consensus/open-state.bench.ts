@@ -3,7 +3,8 @@
  * 500 MB, with one caller each, in commands of 256 KiB. Their snapshots are not isolated.
  *
  * It reports the longest time in which no member executed a new command. It then compares the peak memory of a member
- * that restarts with that of one which starts empty and fetches the state, and with that of a member of an empty cluster.
+ * that restarts with that of one which starts empty and fetches the state, and with that of a member of an empty
+ * cluster.
  *
  * `QUORATE_BENCH_SCALE` (1) multiplies the size of the state, and `--quick` takes a fifth of it.
  */

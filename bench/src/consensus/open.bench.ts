@@ -32,8 +32,8 @@ const IS_QUICK = process.argv.includes("--quick");
 const ROUNDS = setting("ROUNDS", 3);
 const SCALE = setting("SCALE", 1);
 /**
- * `warmUp` commands run before each load is measured. V8 compiles a function only after it has run often, and most of ours run
- * once for each batch. So a lone caller needs thousands of commands of its own to warm them up.
+ * `warmUp` commands run before each load is measured. V8 compiles a function only after it has run often, and most of
+ * ours run once for each batch. So a lone caller needs thousands of commands of its own to warm them up.
  */
 const LOADS = [
   ...(IS_QUICK ? [] : [{ callers: 1024, warmUp: 50_000, commands: 100_000 }]),

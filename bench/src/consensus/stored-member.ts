@@ -1,6 +1,6 @@
 /**
- * One cluster member for open-state.bench.ts: `stored-member.js NAME DIRECTORY MEMBERS_AS_JSON`. Its machine appends each
- * command to a file, keeps nothing in memory, and applies no command during a snapshot.
+ * One cluster member for open-state.bench.ts: `stored-member.js NAME DIRECTORY MEMBERS_AS_JSON`. Its machine appends
+ * each command to a file, keeps nothing in memory, and applies no command during a snapshot.
  *
  * It prints `ready` once it is open, and then answers each line of its input with its status as JSON. For the line
  * `load POSITION PAUSE_MS` it first executes commands up to that position, and for `read` it first catches up.

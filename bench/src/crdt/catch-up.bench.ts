@@ -27,7 +27,10 @@ interface Pair {
   catchUp(): number;
   /** Makes an edit, and sends it in the way of a live connection. */
   live(edit: () => void): void;
-  /** Saves the server's replica, makes an edit, and loads it again. The edit is stored as an appended update, or within the saved state. */
+  /**
+   * Saves the server's replica, makes an edit, and loads it again. The edit is stored as an appended update, or within
+   * the saved state.
+   */
   restart(edit: () => void, isAppended: boolean): void;
   values(): readonly [server: unknown, client: unknown];
 }

@@ -1,10 +1,12 @@
 /**
- * Compares the CPU time, the bytes and the heap of a shared text with those of Yjs, Loro and Automerge, on editing traces.
+ * Compares the CPU time, the bytes and the heap of a shared text with those of Yjs, Loro and Automerge, on editing
+ * traces.
  *
  *     npm run bench -w bench -- crdt [--traces DIR] [--trace NAME] [--formatting] [--quick] [--json]
  *
- * Without `--traces`, one trace is generated. DIR has automerge-paper.json.gz, rustcode.json.gz, sveltecomponent.json.gz
- * and friendsforever.json.gz from https://github.com/josephg/editing-traces (commit 762fa6c, CC BY 4.0).
+ * Without `--traces`, one trace is generated. DIR has automerge-paper.json.gz, rustcode.json.gz,
+ * sveltecomponent.json.gz and friendsforever.json.gz from https://github.com/josephg/editing-traces (commit 762fa6c, CC
+ * BY 4.0).
  *
  * Each round of a measurement runs in its own process. A library that exceeds its time limit is left out of that row.
  * `--quick` omits Loro and Automerge; `--formatting` measures formatted text only. `--only remote`
@@ -87,7 +89,9 @@ function compare(libraries: readonly string[], trace: string, measure: Measure, 
   }
 }
 
-/** Lets each library replay a trace, and store what the measurements need. Returns the libraries that finished in time. */
+/**
+ * Lets each library replay a trace, and store what the measurements need. Returns the libraries that finished in time.
+ */
 function prepare(trace: string): readonly string[] {
   return (isQuick ? WITH_YJS : Object.keys(NAMES)).filter((library) => {
     const { bytes, done } = work(library, "prepare", trace);

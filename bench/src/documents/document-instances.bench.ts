@@ -1,14 +1,17 @@
 /**
- * Measures what an edit costs on two instances without disks: Quorate with its log in PostgreSQL, and Hocuspocus 4 with Redis and
- * PostgreSQL. Both have their default settings, and a database server of their own, and they run at the same time.
+ * Measures what an edit costs on two instances without disks: Quorate with its log in PostgreSQL, and Hocuspocus 4 with
+ * Redis and PostgreSQL. Both have their default settings, and a database server of their own, and they run at the same
+ * time.
  *
  *     npm run peers -- debian redis hocuspocus-redis
  *     npm run bench -w bench -- document-instances
  *
- * Each document has about 120 kB and one editor on each instance, who types five letters a second for two seconds, and then pauses for
- * three. The processor time is that of all servers, including the pauses. A round is long enough for a snapshot of each document.
+ * Each document has about 120 kB and one editor on each instance, who types five letters a second for two seconds, and
+ * then pauses for three. The processor time is that of all servers, including the pauses. A round is long enough for a
+ * snapshot of each document.
  *
- * `QUORATE_BENCH_CASES` selects some of the {@link CASES}. `QUORATE_BENCH_ROUNDS` (3) and `QUORATE_BENCH_BURSTS` (18) shorten a trial run.
+ * `QUORATE_BENCH_CASES` selects some of the {@link CASES}. `QUORATE_BENCH_ROUNDS` (3) and `QUORATE_BENCH_BURSTS` (18)
+ * shorten a trial run.
  */
 
 import { setTimeout as pause } from "node:timers/promises";

@@ -17,8 +17,8 @@ const UPDATE = 2;
 const AT_ONCE = 50;
 const WRITERS = 10;
 /**
- * How often the load generator sends the edits that are due. With a longer step, they would reach the server in bursts and queue behind
- * each other, which real people's edits do not.
+ * How often the load generator sends the edits that are due. With a longer step, they would reach the server in bursts
+ * and queue behind each other, which real people's edits do not.
  */
 const STEP_MS = 1;
 /** Upper bound on a client's number of edits. An edit is identified by the key `client * CLOCKS + clock`. */

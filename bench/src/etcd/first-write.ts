@@ -8,8 +8,9 @@ import { type Call, runLoad } from "./h2-load.ts";
 
 const GIVE_UP_MS = 30_000;
 /**
- * The next attempt starts after this time, even if the last one has no answer yet. etcd loses a write that it has forwarded to
- * a dead leader, so a client that waited for each answer would measure its own timeout instead of the failover.
+ * The next attempt starts after this time, even if the last one has no answer yet. etcd loses a write that it has
+ * forwarded to a dead leader, so a client that waited for each answer would measure its own timeout instead of the
+ * failover.
  */
 const OVERLAP_MS = 50;
 const PUT: Call = { path: "/etcdserverpb.KV/Put", request: putRequest("failover", 16) };

@@ -1,15 +1,16 @@
 /**
- * Runs a `bft` consortium of four validators, of which one attacks the others, while a client keeps 500 transfers pending.
- * For each attack we measure the rate of final transfers and the peak memory of the largest honest validator. The baseline
- * is a run in which the fourth validator is merely stopped.
- * The first validator has a follower, which is the only node that accepts the attacker's unknown nodes.
+ * Runs a `bft` consortium of four validators, of which one attacks the others, while a client keeps 500 transfers
+ * pending. For each attack we measure the rate of final transfers and the peak memory of the largest honest validator.
+ * The baseline is a run in which the fourth validator is merely stopped. The first validator has a follower, which is
+ * the only node that accepts the attacker's unknown nodes.
  *
  *     npm run bench -w bench -- ethereum-attack [--quick] [--blocks N] [--only ATTACK,…]
  *
  * Each of three rounds starts a new chain and measures 12 blocks by default. `--quick` has one round of 4.
  * The attacker runs on the same machine, so on
  * few cores its own work slows the honest nodes too. `services/ethereum/src/peers/attacks.fixture.ts` has the attacks.
- * `slow-blocks` gets five times as many blocks, because the attacker's first block alone can take longer than a default run.
+ * `slow-blocks` gets five times as many blocks, because the attacker's first block alone can take longer than a default
+ * run.
  */
 
 import { setTimeout as pause } from "node:timers/promises";
@@ -34,7 +35,9 @@ const ATTACKER = fileURLToPath(new URL("hostile-validator.fixture.js", FIXTURES)
 // The cast is safe because that module exports the attacks by their names.
 const { ATTACKS } = (await import(new URL("attacks.fixture.js", FIXTURES).href)) as { ATTACKS: object };
 
-/** The validators take turns, so only a multiple of four blocks has the same share of the attacker's turns in each run. */
+/**
+ * The validators take turns, so only a multiple of four blocks has the same share of the attacker's turns in each run.
+ */
 const BLOCKS = Number(values["blocks"] ?? (values["quick"] === true ? 4 : 12));
 const ROUNDS = setting("ROUNDS", values["quick"] === true ? 1 : 3);
 /** The blocks before the measurement, in which the attack takes effect. */

@@ -42,7 +42,10 @@ export class Consortium {
     this.command = commandIn(checkout);
   }
 
-  /** Starts the first `count` validators, and perhaps the first one's follower. Resolves when the validators have a block. */
+  /**
+   * Starts the first `count` validators, and perhaps the first one's follower. Resolves when the validators have a
+   * block.
+   */
   async start(count: number, hasFollower: boolean = false): Promise<void> {
     const { members, follower } = this;
     for (const member of members.slice(0, count)) {

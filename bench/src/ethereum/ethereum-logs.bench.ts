@@ -3,9 +3,10 @@
  *
  *     npm run bench -w bench -- ethereum-logs [--beside DIR] [--quick]
  *
- * A development chain gets 83,000 blocks with one event each, and is then asked for the history of single items. A validator,
- * which keeps its chain on disk, gets full blocks of the same events. Each event has an address and four topics, of which two
- * never repeat within a block. The contract does nothing else, so the index has as large a share of the work as it can have.
+ * A development chain gets 83,000 blocks with one event each, and is then asked for the history of single items. A
+ * validator, which keeps its chain on disk, gets full blocks of the same events. Each event has an address and four
+ * topics, of which two never repeat within a block. The contract does nothing else, so the index has as large a share
+ * of the work as it can have.
  */
 
 import { setTimeout as pause } from "node:timers/promises";
@@ -29,7 +30,10 @@ const TRANSACTIONS = IS_QUICK ? BATCH : 1000;
 /** Linux counts CPU time in steps of 10 ms, so a fast node repeats its searches until it has used this many seconds. */
 const MIN_CPU_SECONDS = 0.5;
 
-/** Creation code for a contract that logs four topics: 1, the first word of its call data, its caller, and the second word. */
+/**
+ * Creation code for a contract that logs four topics: 1, the first word of its call data, its caller, and the second
+ * word.
+ */
 const EMITTER = "0x6b602035335f3560015f5fa4005f52600c6014f3";
 const [deployment] = await signTransfers(1, 0, { ...tokenDeployment(), data: EMITTER });
 const { from } = deployment!;

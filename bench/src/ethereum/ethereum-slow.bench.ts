@@ -1,7 +1,7 @@
 /**
- * Measures how long a transfer waits behind another sender's slow transaction, on a `bft` consortium of four validators.
- * The slow transaction calls a contract behind two proxies, which reads a token's balance or checks a passkey's signature
- * many times. The transfer follows a second later, through another validator.
+ * Measures how long a transfer waits behind another sender's slow transaction, on a `bft` consortium of four
+ * validators. The slow transaction calls a contract behind two proxies, which reads a token's balance or checks a
+ * passkey's signature many times. The transfer follows a second later, through another validator.
  *
  *     npm run bench -w bench -- ethereum-slow [--beside DIR] [--quick]
  *

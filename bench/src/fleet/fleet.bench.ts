@@ -8,8 +8,8 @@
  *
  *     npm run bench -w bench -- fleet [--clients 10000] [--only etcd|zookeeper|quorate|etcd-quorate]
  *
- * `QUORATE_BENCH_TTL_MS` changes the length of the leases and sessions, and `QUORATE_BENCH_ROUNDS` the number of rounds (3).
- * Each process needs one open file for each client: see `ulimit -Hn`.
+ * `QUORATE_BENCH_TTL_MS` changes the length of the leases and sessions, and `QUORATE_BENCH_ROUNDS` the number of rounds
+ * (3). Each process needs one open file for each client: see `ulimit -Hn`.
  */
 
 import { parseArgs } from "node:util";

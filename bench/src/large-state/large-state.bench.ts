@@ -1,9 +1,9 @@
 /**
  * Compares Quorate with etcd 3.5 on two large data sets: 250 MB of 10 kB values, and 400,000 values of 100 bytes.
  *
- * In each round, a new member is filled by requests of 10 kB. Then random keys are overwritten, twice as often as there are keys,
- * with eight compactions. Finally the member is killed and restarted, and a second member joins. We report anonymous
- * memory, which excludes mapped files.
+ * In each round, a new member is filled by requests of 10 kB. Then random keys are overwritten, twice as often as there
+ * are keys, with eight compactions. Finally the member is killed and restarted, and a second member joins. We report
+ * anonymous memory, which excludes mapped files.
  *
  *     npm run bench -w bench -- large-state [--beside DIR]
  *
@@ -22,7 +22,9 @@ import { counted, OURS, Samples, setting } from "../samples.ts";
 import { etcdServer, quorateServer, type Server } from "./members.ts";
 import { type Shape, Work } from "./work.ts";
 
-/** Both sizes take more than 10,000 requests. With fewer, etcd would take no snapshot, and would replay its whole log. */
+/**
+ * Both sizes take more than 10,000 requests. With fewer, etcd would take no snapshot, and would replay its whole log.
+ */
 const SHAPES: readonly Shape[] = [
   { keys: setting("MB", 250) * 100, valueBytes: 10_000 },
   { keys: setting("KEYS", 400_000), valueBytes: 100 },

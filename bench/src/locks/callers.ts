@@ -1,6 +1,7 @@
 /**
- * The process in which the benchmarks of locks make their calls: `node callers.js quorate|chubby|redlock|verrou PROJECT ADDRESSES`. It loads its library
- * from the project's `node_modules`, as an application would, and runs one load for each message from its parent.
+ * The process in which the benchmarks of locks make their calls: `node callers.js quorate|chubby|redlock|verrou PROJECT
+ * ADDRESSES`. It loads its library from the project's `node_modules`, as an application would, and runs one load for
+ * each message from its parent.
  */
 
 import { createRequire } from "node:module";

@@ -4,8 +4,8 @@
  *
  *     npm run bench -w bench -- locks [--beside DIR] [--quick]
  *
- * It needs `npm run peers -- redis redlock`. `--beside` adds the client and the servers of another checkout, and `--quick`
- * leaves out the puts. `QUORATE_BENCH_MS` is the length of a round (1,500).
+ * It needs `npm run peers -- redis redlock`. `--beside` adds the client and the servers of another checkout, and
+ * `--quick` leaves out the puts. `QUORATE_BENCH_MS` is the length of a round (1,500).
  */
 
 import { execFileSync } from "node:child_process";
@@ -98,7 +98,8 @@ try {
   const checkouts = OTHER_CHECKOUT === undefined ? [ours] : [ours, await quorate("beside", OTHER_CHECKOUT)];
   const peer = await redlock();
   const all = [...checkouts, peer];
-  // Node optimises a function only after thousands of calls, so our servers and our client need about half a minute to reach their speed.
+  // Node optimises a function only after thousands of calls, so our servers and our client need about half a minute to
+  // reach their speed.
   for (const system of all) {
     for (const call of ["put", "lock"] as const) {
       for (const callers of [64, 8, 2]) await system.run({ call, callers, ms: 3 * ms });

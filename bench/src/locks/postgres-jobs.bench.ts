@@ -1,6 +1,7 @@
 /**
- * Counts what a fleet's cron jobs cost its PostgreSQL: 20 instances with 12 jobs that are due every minute, beside Graphile Worker with
- * its default settings. The two run at the same time, in separate databases of one server, whose log has every statement.
+ * Counts what a fleet's cron jobs cost its PostgreSQL: 20 instances with 12 jobs that are due every minute, beside
+ * Graphile Worker with its default settings. The two run at the same time, in separate databases of one server, whose
+ * log has every statement.
  *
  *     npm run bench -w bench -- postgres-jobs
  *

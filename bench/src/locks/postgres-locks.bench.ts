@@ -1,11 +1,12 @@
 /**
- * Measures the client on PostgreSQL, from the packed package, beside verrou with Knex on the same server. The two are warmed up and take
- * turns, and each cell is the median of their rounds with its range. Processor time is that of the client and the database together.
+ * Measures the client on PostgreSQL, from the packed package, beside verrou with Knex on the same server. The two are
+ * warmed up and take turns, and each cell is the median of their rounds with its range. Processor time is that of the
+ * client and the database together.
  *
  *     npm run bench -w bench -- postgres-locks [--only locks|idle]
  *
- * It needs `npm run peers -- debian verrou`. `idle` compares an idle instance behind PgBouncer with one that connects directly.
- * `QUORATE_BENCH_MS` is the length of a round (1,500).
+ * It needs `npm run peers -- debian verrou`. `idle` compares an idle instance behind PgBouncer with one that connects
+ * directly. `QUORATE_BENCH_MS` is the length of a round (1,500).
  */
 
 import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
@@ -37,7 +38,10 @@ const pooler = new PgBouncer(server);
 const systems: System[] = [];
 const samples = new Samples();
 
-/** @param isRepeated - Whether this load has run before on another disk. It then needs no warm-up, and only its rate is news. */
+/**
+ * @param isRepeated - Whether this load has run before on another disk. It then needs no warm-up, and only its rate is
+ *   news.
+ */
 async function compare(who: string, load: Pick<Load, "callers" | "name">, isRepeated = false): Promise<void> {
   for (const { run } of isRepeated ? [] : systems) await run({ ...load, call: "lock", ms: 5 * ms });
   for (let round = 0; round < ROUNDS; round++) {
@@ -54,7 +58,9 @@ async function compare(who: string, load: Pick<Load, "callers" | "name">, isRepe
   }
 }
 
-/** Counts the messages that an idle instance sends, in the server's log. Then it measures how soon the instance reacts. */
+/**
+ * Counts the messages that an idle instance sends, in the server's log. Then it measures how soon the instance reacts.
+ */
 async function idle(system: string, address: string): Promise<void> {
   const connect = (): Quorate => createRequire(path.join(project, "package.json"))("quorate").connect(address);
   const statements = (): number => server.log.split("LOG:  statement:").length;
@@ -81,7 +87,8 @@ async function idle(system: string, address: string): Promise<void> {
     const holder = connect();
     await new Promise((resolve) => void holder.lock(`job-${n}`, () => new Promise(resolve)));
     const next = q.lock(`job-${n}`, () => performance.now());
-    // The holders stop at different times between two renewals. A lock whose work still runs is not released, as in a crash.
+    // The holders stop at different times between two renewals. A lock whose work still runs is not released, as in a
+    // crash.
     await pause(700 * n);
     const startMs = performance.now();
     await holder.close({ timeoutMs: 0 });
@@ -103,7 +110,8 @@ try {
     await compare("16 callers with separate locks", { callers: 16 });
     await compare("one caller", { callers: 1 });
     await compare("16 callers of one lock", { callers: 16, name: "hot" });
-    // With these settings, PostgreSQL waits a millisecond before each flush of its log, and concurrent commits still share one.
+    // With these settings, PostgreSQL waits a millisecond before each flush of its log, and concurrent commits still
+    // share one.
     await server.configure("commit_siblings", "0");
     await server.configure("commit_delay", "1000");
     await compare("one caller, slow disk", { callers: 1 }, true);

@@ -1,4 +1,7 @@
-/** One instance of an application that publishes and subscribes, with the mesh or with Redis. `mesh-messages.bench.ts` controls it. */
+/**
+ * One instance of an application that publishes and subscribes, with the mesh or with Redis. `mesh-messages.bench.ts`
+ * controls it.
+ */
 
 import { createRequire } from "node:module";
 import { setTimeout } from "node:timers/promises";

@@ -1,10 +1,10 @@
 /**
  * Measures what the mesh costs on real processes:
  *
- * - the memory of 100,000 counters or registers, compared with Redis, and the longest pause of a new member's event loop
- *   while it receives them;
- * - the processor time of one increment, summed over 24 members that each write ten times a second, and how long a write
- *   then takes to arrive.
+ * - the memory of 100,000 counters or registers, compared with Redis, and the longest pause of a new member's event
+ *   loop while it receives them;
+ * - the processor time of one increment, summed over 24 members that each write ten times a second, and how long a
+ *   write then takes to arrive.
  *
  * `--beside` also measures the mesh of another checkout, which must be built. `--only memory` and `--only cpu`
  * run one part, and `--quick` makes both smaller. Redis is installed on first use.

@@ -1,15 +1,16 @@
 /**
  * Measures the processor time and the delay of a delivered message, in the mesh and with Redis.
  *
- * Each member, and each pair of `ioredis` clients, is a process of its own, as the instances of an application are. Every one subscribes,
- * and publishes messages of 100 bytes at a steady rate. Redis runs without TLS.
+ * Each member, and each pair of `ioredis` clients, is a process of its own, as the instances of an application are.
+ * Every one subscribes, and publishes messages of 100 bytes at a steady rate. Redis runs without TLS.
  *
- * A dozen busy processes need more cores than a small machine has, and a delay would then show the queue for a core. So only two of them
- * are measured, and the others run at the lowest priority and supply the load. The delay is that of the messages between those two. The
- * processor time is theirs, plus their share of the Redis server's, for each message that they receive.
+ * A dozen busy processes need more cores than a small machine has, and a delay would then show the queue for a core. So
+ * only two of them are measured, and the others run at the lowest priority and supply the load. The delay is that of
+ * the messages between those two. The processor time is theirs, plus their share of the Redis server's, for each
+ * message that they receive.
  *
- * Each figure is the median of five rounds, in which the two systems take turns. `--rates 5,200` chooses how many messages each member
- * publishes in a second, `--members 3,12` the sizes, and `--quick` runs one short round.
+ * Each figure is the median of five rounds, in which the two systems take turns. `--rates 5,200` chooses how many
+ * messages each member publishes in a second, `--members 3,12` the sizes, and `--quick` runs one short round.
  *
  *     npm run bench -w bench -- mesh-messages
  */
@@ -68,7 +69,9 @@ async function redisBus(size: number): Promise<Bus> {
   return { members, server };
 }
 
-/** Publishes for one round, and waits for every delivery. The members publish in turn, so that they are evenly spread. */
+/**
+ * Publishes for one round, and waits for every delivery. The members publish in turn, so that they are evenly spread.
+ */
 async function round({ members }: Bus, rate: number): Promise<{ us: number; medianMs: number; p99Ms: number }> {
   const [size, count, intervalMs] = [members.length, Math.ceil((ROUND_MS / 1000) * rate), 1000 / rate];
   const serverMs = await members[0]!.call("serverMs");

@@ -17,7 +17,9 @@ export const CHECKOUTS: readonly (readonly [name: string, directory: string])[] 
   ...(OTHER_CHECKOUT && { beside: OTHER_CHECKOUT }),
 });
 
-/** Packs a built checkout, and installs the package in a new project in `directory`. Returns the path of its command. */
+/**
+ * Packs a built checkout, and installs the package in a new project in `directory`. Returns the path of its command.
+ */
 export function install(checkout: string, directory: string): string {
   mkdirSync(directory, { recursive: true });
   writeFileSync(path.join(directory, "package.json"), "{}");

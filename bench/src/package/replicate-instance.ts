@@ -1,6 +1,6 @@
 /**
- * One application instance for the `replicate` benchmark: `node replicate-instance.js CHECKOUT NAME DATA_DIR CLUSTER VERSION`.
- * Its parent process controls it with messages.
+ * One application instance for the `replicate` benchmark: `node replicate-instance.js CHECKOUT NAME DATA_DIR CLUSTER
+ * VERSION`. Its parent process controls it with messages.
  */
 
 import { readFileSync } from "node:fs";

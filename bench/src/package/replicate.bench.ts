@@ -1,11 +1,12 @@
 /**
  * Measures `replicate` on three processes with synced writes. Needs Linux.
  *
- * - `callers`: the throughput of three callers on three instances and on a follower, beside their throughput on the leader.
+ * - `callers`: the throughput of three callers on three instances and on a follower, beside their throughput on the
+ *   leader.
  * - `queue`: the time for `push` and `shift` on 10,000 items, beside the time on 10 items.
- * - `pause`: the longest time for which any instance's event loop is blocked, while two instances write checkpoints and the
- *   third restarts and receives a snapshot. The state is 100 MB in a million records (`QUORATE_BENCH_MB` sets another size),
- *   beside a state of 5 MB.
+ * - `pause`: the longest time for which any instance's event loop is blocked, while two instances write checkpoints and
+ *   the third restarts and receives a snapshot. The state is 100 MB in a million records (`QUORATE_BENCH_MB` sets
+ *   another size), beside a state of 5 MB.
  * - `migration`: the time for which commands wait while a restarted instance migrates such a state.
  *
  *     npm run bench -w bench -- replicate [--only callers|queue|pause|migration] [--quick] [--beside CHECKOUT]

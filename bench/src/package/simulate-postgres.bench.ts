@@ -1,7 +1,7 @@
 /**
- * Measures how fast `simulate` runs an Express shop on a real PostgreSQL, and how many of its seeds repeat. The floor is the
- * same story on real sockets, without the simulator and without faults. The programs are in `tests/services`.
- * It also measures what the database's virtual clock costs, and how fast an hour of pg-boss passes (`tests/job-queues`).
+ * Measures how fast `simulate` runs an Express shop on a real PostgreSQL, and how many of its seeds repeat. The floor
+ * is the same story on real sockets, without the simulator and without faults. The programs are in `tests/services`. It
+ * also measures what the database's virtual clock costs, and how fast an hour of pg-boss passes (`tests/job-queues`).
  *
  *     npm run bench -w bench -- simulate-postgres
  *

@@ -1,6 +1,6 @@
 /**
- * Runs one test on real nodes and in the simulator. For one minute, three clients take turns under a lock on three nodes, and
- * the leader crashes halfway.
+ * Runs one test on real nodes and in the simulator. For one minute, three clients take turns under a lock on three
+ * nodes, and the leader crashes halfway.
  *
  *     npm run bench -w bench -- simulate
  *

@@ -1,4 +1,6 @@
-/** Large Serf clusters with the `wan` profile, real or simulated, behind the one interface that the benchmark drives. */
+/**
+ * Large Serf clusters with the `wan` profile, real or simulated, behind the one interface that the benchmark drives.
+ */
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomInt } from "node:crypto";

@@ -1,6 +1,7 @@
 /**
- * Hosts many `SerfAgent`s in one process, each with its own sockets. It reads commands from its standard input, and ends with it:
- * `add NAME HOST SEED` starts a member, and `report` prints all members' views as one line of JSON. bench/hashicorp-serf/main.go does the same.
+ * Hosts many `SerfAgent`s in one process, each with its own sockets. It reads commands from its standard input, and
+ * ends with it: `add NAME HOST SEED` starts a member, and `report` prints all members' views as one line of JSON.
+ * bench/hashicorp-serf/main.go does the same.
  */
 
 import { createInterface } from "node:readline";

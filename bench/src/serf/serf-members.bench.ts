@@ -3,17 +3,18 @@
  *
  *     npm run bench -w bench -- serf-members [--sizes 100,500,2000] [--only quorate,serf,simulator]
  *
- * Each member has its own UDP and TCP sockets on a loopback address. The first three are HashiCorp's agents, and the others are
- * `SerfAgent`s (quorate), or use HashiCorp's library (serf). The simulator plays the same steps:
+ * Each member has its own UDP and TCP sockets on a loopback address. The first three are HashiCorp's agents, and the
+ * others are `SerfAgent`s (quorate), or use HashiCorp's library (serf). The simulator plays the same steps:
  *
  * 1. Twenty members start in each second, and each joins through a random earlier one.
- * 2. The benchmark waits until the gossip about the joins has died down, and the lists are full. Both times count from the last start.
+ * 2. The benchmark waits until the gossip about the joins has died down, and the lists are full. Both times count from
+ *    the last start.
  * 3. One of HashiCorp's agents sends an event.
  * 4. One member in fifty is killed, all at once.
  *
- * The default sizes are 100 and 500, which take about a quarter of an hour in all. 2,000 real members take ten minutes on two cores,
- * and need 6 GB of memory. Each step gives up after ten minutes. Packets are counted for the whole machine, so nothing else
- * should send UDP.
+ * The default sizes are 100 and 500, which take about a quarter of an hour in all. 2,000 real members take ten minutes
+ * on two cores, and need 6 GB of memory. Each step gives up after ten minutes. Packets are counted for the whole
+ * machine, so nothing else should send UDP.
  */
 
 import { fileURLToPath } from "node:url";
@@ -31,7 +32,10 @@ const JOINS_PER_SECOND = 20;
 const LIMIT_MS = 600_000;
 /** How long an idle cluster gets to complete its last lists. */
 const REPAIR_MS = 60_000;
-/** The cluster is idle once a member sends no more than this many packets a second. A ping and an ack for each probe make 0.4. */
+/**
+ * The cluster is idle once a member sends no more than this many packets a second. A ping and an ack for each probe
+ * make 0.4.
+ */
 const IDLE_PACKETS = 0.5;
 /** The time over which rates are measured: two probe intervals. */
 const WINDOW_MS = 10_000;
@@ -97,7 +101,8 @@ class Trial {
     }
     const lastStart = cluster.now;
     const idle = await this.untilIdle();
-    // Only a push/pull repairs a list that gossip has left incomplete, and in a large cluster that can take many minutes.
+    // Only a push/pull repairs a list that gossip has left incomplete, and in a large cluster that can take many
+    // minutes.
     await this.until("have a full list", ({ alive }) => alive === size, REPAIR_MS);
     const incomplete = (await this.views()).filter(({ alive }) => alive !== size).length;
     await this.compareWithAgents("alive", size);
@@ -119,7 +124,10 @@ class Trial {
     return views;
   }
 
-  /** Waits until the gossip has died down. Returns since when it has, what was used until then, and a member's rates after that. */
+  /**
+   * Waits until the gossip has died down. Returns since when it has, what was used until then, and a member's rates
+   * after that.
+   */
   private async untilIdle(): Promise<{ hasEnded: boolean; from: number; used: Usage; packets: number; cpuMs: number }> {
     const { cluster, size } = this;
     for (const deadline = cluster.now + LIMIT_MS; ;) {

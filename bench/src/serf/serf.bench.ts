@@ -4,9 +4,9 @@
  *
  *     npm run bench -w bench -- serf
  *
- * In each round, each program forms a new cluster of five agents with its default settings. Both clusters run at the same time.
- * The processor time is reported twice: for the first 20 s after the joins, and for the time after that, whose length
- * is `QUORATE_BENCH_MS` (15,000).
+ * In each round, each program forms a new cluster of five agents with its default settings. Both clusters run at the
+ * same time. The processor time is reported twice: for the first 20 s after the joins, and for the time after that,
+ * whose length is `QUORATE_BENCH_MS` (15,000).
  */
 
 import { setTimeout as pause } from "node:timers/promises";

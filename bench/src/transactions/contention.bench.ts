@@ -58,7 +58,10 @@ async function update(tx: DistributedTransaction<Databases>, id: number, isRever
   for (const work of isReversed ? works.toReversed() : works) await work();
 }
 
-/** Compares a load with its baseline. The pools connect to `orders`, which is PostgreSQL or the PgBouncer in front of it. */
+/**
+ * Compares a load with its baseline. The pools connect to `orders`, which is PostgreSQL or the PgBouncer in front of
+ * it.
+ */
 async function measure(what: string, orders: string, loads: Readonly<Record<string, Load>>): Promise<void> {
   const secret = `file:${passwordFile}`;
   const pools = [0, 1].map(

@@ -1,4 +1,6 @@
-/** The process that makes one load of `run-cost.bench.ts`. It runs a round for each message, and answers with its cost. */
+/**
+ * The process that makes one load of `run-cost.bench.ts`. It runs a round for each message, and answers with its cost.
+ */
 
 import { Socket } from "node:net";
 

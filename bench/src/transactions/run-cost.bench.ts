@@ -5,8 +5,8 @@
  *
  *     npm run bench -w bench -- run-cost
  *
- * `--quick` leaves out the two local transactions. `QUORATE_BENCH_WARM_UP` is the number of unmeasured transactions (12,000).
- * `QUORATE_TEST_DATABASE` and `QUORATE_TEST_POSTGRES` choose other servers, as they do for the tests.
+ * `--quick` leaves out the two local transactions. `QUORATE_BENCH_WARM_UP` is the number of unmeasured transactions
+ * (12,000). `QUORATE_TEST_DATABASE` and `QUORATE_TEST_POSTGRES` choose other servers, as they do for the tests.
  */
 
 import { type ChildProcess, fork } from "node:child_process";

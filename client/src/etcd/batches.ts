@@ -1,6 +1,7 @@
 /**
- * Sends the writes that a client's locks make in one turn of the event loop as one transaction. A request costs the client and the
- * servers far more than an operation in it does. No write waits for a later turn, or for the answer to an earlier batch.
+ * Sends the writes that a client's locks make in one turn of the event loop as one transaction. A request costs the
+ * client and the servers far more than an operation in it does. No write waits for a later turn, or for the answer to
+ * an earlier batch.
  */
 
 import { setImmediate } from "node:timers";
@@ -14,8 +15,8 @@ import { type Operation, type Result, TXN } from "./txn.ts";
 export interface Write {
   readonly operations: readonly Operation[];
   /**
-   * The queue that the write joins, if it does. Two writes that join the same queue never share a transaction, because its revision
-   * becomes their token.
+   * The queue that the write joins, if it does. Two writes that join the same queue never share a transaction, because
+   * its revision becomes their token.
    */
   readonly joins?: string;
   readonly onFailure?: OnFailure;
@@ -46,7 +47,8 @@ export class Batches {
   }
 
   /**
-   * Sends a write. It is never executed twice, and gets only a share of the client's timeout, so that its caller can try again.
+   * Sends a write. It is never executed twice, and gets only a share of the client's timeout, so that its caller can
+   * try again.
    * @throws QuorateError if the write is refused, or has no answer in time.
    */
   write(write: Write): Promise<Written> {
@@ -85,8 +87,8 @@ export class Batches {
       }
     } catch (error) {
       this.failures++;
-      // One write can make a server refuse the whole transaction, for example if the user has no right to its lock. The others must
-      // not suffer from that, so each is sent again by itself.
+      // One write can make a server refuse the whole transaction, for example if the user has no right to its lock. The
+      // others must not suffer from that, so each is sent again by itself.
       if (hasCode(error, "refused") && batch.length > 1) for (const write of batch) void this.send([write]);
       else for (const { reject } of batch) reject(error);
     }

@@ -36,7 +36,9 @@ export interface EndpointsOptions {
   readonly timeoutMs: number;
   /** Whether calls fail at once if no node accepts the first connection. Default: they wait for a node. */
   readonly failsFast?: boolean;
-  /** Whether the user gave no address. Calls then fail with {@link NoCluster} if all nodes refuse the first connection. */
+  /**
+   * Whether the user gave no address. Calls then fail with {@link NoCluster} if all nodes refuse the first connection.
+   */
   readonly isDefault?: boolean | undefined;
   /** Opens connections in place of TCP and HTTP/2. Only the simulator sets it. */
   readonly dial?: Dial;
@@ -44,7 +46,9 @@ export interface EndpointsOptions {
   readonly link?: Link | undefined;
 }
 
-/** A client's access to the network. Its connections break when `signal` aborts, and new ones fail until it is replaced. */
+/**
+ * A client's access to the network. Its connections break when `signal` aborts, and new ones fail until it is replaced.
+ */
 export interface Link {
   readonly signal: AbortSignal;
 }
@@ -61,7 +65,9 @@ export interface CallOptions {
   readonly limit?: Limit | undefined;
   /** Called just before each attempt is sent. */
   readonly onSend?: () => void;
-  /** Called after each attempt that has failed. It is not used together with `limit`, which records the reason itself. */
+  /**
+   * Called after each attempt that has failed. It is not used together with `limit`, which records the reason itself.
+   */
   readonly onFailure?: OnFailure;
 }
 

@@ -1,9 +1,9 @@
 /**
  * Chooses the keys of a client's entries on etcd.
  *
- * A key is used again once its entry is gone. Servers keep each deleted key in their index until the history is compacted, which
- * etcd never does by default, and a read of a range walks over all of them. With a new key for each call, a lock would therefore
- * get slower each time it is taken.
+ * A key is used again once its entry is gone. Servers keep each deleted key in their index until the history is
+ * compacted, which etcd never does by default, and a read of a range walks over all of them. With a new key for each
+ * call, a lock would therefore get slower each time it is taken.
  */
 
 import { type Binary } from "@quorate/etcd/wire";
@@ -42,7 +42,10 @@ export class EntryKeys {
     if (numbers.free.push(number) === numbers.count) this.queues.delete(queue);
   }
 
-  /** Makes sure that none of the keys so far is given out again, because a request for one of them may still be under way. */
+  /**
+   * Makes sure that none of the keys so far is given out again, because a request for one of them may still be under
+   * way.
+   */
   abandonAll(): void {
     this.id = randomId();
   }

@@ -1,4 +1,7 @@
-/** The leases that a client's locks share on etcd. There is one for each combination of TTL and lock-delay that is in use. */
+/**
+ * The leases that a client's locks share on etcd. There is one for each combination of TTL and lock-delay that is in
+ * use.
+ */
 
 import { detached } from "@quorate/calls";
 
@@ -13,7 +16,10 @@ export interface LockLease {
   readonly kind: string;
   /** The places that have not been released. They are lost together with the lease. */
   readonly places: Set<Place>;
-  /** The number of entries, including those that are being created or deleted. The lease is never revoked while it has any. */
+  /**
+   * The number of entries, including those that are being created or deleted. The lease is never revoked while it has
+   * any.
+   */
   entries: number;
   /** Whether the lease has had no entry since {@link LockLeases.endIdle} was last called. */
   isIdle: boolean;
@@ -39,7 +45,8 @@ export class LockLeases {
     const graceSeconds = Math.ceil(lockDelayMs / 1000);
     const kind = `${ttlSeconds}+${graceSeconds}`;
     let lease = this.current.get(kind);
-    // A lease whose renewal is long overdue, as after a pause of the process, might end right after the lock was granted.
+    // A lease whose renewal is long overdue, as after a pause of the process, might end right after the lock was
+    // granted.
     if (lease === undefined || !lease.session.isCertain || lease.session.validity.leftMs < (1000 * ttlSeconds) / 2) {
       if (!this.opening.has(kind)) {
         // The lease outlasts this call, so its timers must not keep the caller's async context.

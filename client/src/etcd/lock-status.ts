@@ -16,8 +16,9 @@ export async function readLocks(endpoints: Endpoints, names: Keys, limit?: Limit
 }
 
 /**
- * Deletes the holders' entries. It must not revoke their leases, which also hold their other locks. An entry with a lock-delay is
- * written again instead. That fences its holder, and keeps the next one waiting until the holder has deleted it, or it has expired.
+ * Deletes the holders' entries. It must not revoke their leases, which also hold their other locks. An entry with a
+ * lock-delay is written again instead. That fences its holder, and keeps the next one waiting until the holder has
+ * deleted it, or it has expired.
  */
 export async function breakLock(endpoints: Endpoints, name: string, limit?: Limit): Promise<number> {
   const kvs = await readEntries(endpoints, name, limit);

@@ -1,9 +1,10 @@
 /**
  * Tells a client's places on etcd when they hold their lock, and when their entry is gone.
  *
- * For each queue in which the client has such places, it keeps a copy of the entries. It starts a watch, reads the queue once, and
- * then applies the watch's events, so a handover costs no further request. All watches share one stream. If that stream breaks,
- * everything begins again with a new read, which is also correct after a compaction or a restore.
+ * For each queue in which the client has such places, it keeps a copy of the entries. It starts a watch, reads the
+ * queue once, and then applies the watch's events, so a handover costs no further request. All watches share one
+ * stream. If that stream breaks, everything begins again with a new read, which is also correct after a compaction or a
+ * restore.
  */
 
 import { detached, hasCode, QuorateError } from "@quorate/calls";
@@ -57,14 +58,17 @@ export class QueueWatches {
     if (!this.isRunning) void detached(() => this.run());
   }
 
-  /** The queue stays watched until the next {@link cleanUp}, because a client that has waited for a lock often asks for it again at once. */
+  /**
+   * The queue stays watched until the next {@link cleanUp}, because a client that has waited for a lock often asks for
+   * it again at once.
+   */
   remove(prefix: Binary, place: Place): void {
     this.queues.get(prefix)?.places.delete(place);
   }
 
   /**
-   * Ends the watches that no place needs. It also ends the stream if that has no watches left, or if the client has given up on its
-   * node, which may never send another event.
+   * Ends the watches that no place needs. It also ends the stream if that has no watches left, or if the client has
+   * given up on its node, which may never send another event.
    */
   cleanUp(): void {
     for (const queue of this.queues.values()) if (queue.places.size === 0) this.drop(queue);
@@ -100,7 +104,8 @@ export class QueueWatches {
       const queue = created ? requested.shift() : byWatchId.get(watchId);
       if (queue === undefined) continue;
       if (canceled) {
-        // Usually the login has expired, and a new connection helps. The read shows whether the user has lost the right instead.
+        // Usually the login has expired, and a new connection helps. The read shows whether the user has lost the right
+        // instead.
         void this.load(queue, watching);
         break;
       }
@@ -117,8 +122,8 @@ export class QueueWatches {
   }
 
   /**
-   * Asks for a watch from the current revision on. We could ask for the revision of our entry instead, but etcd serves a watch that
-   * begins in the past only every 100 ms.
+   * Asks for a watch from the current revision on. We could ask for the revision of our entry instead, but etcd serves
+   * a watch that begins in the past only every 100 ms.
    */
   private request(queue: QueueCache): void {
     queue.watchId = undefined;
@@ -127,7 +132,9 @@ export class QueueWatches {
     this.watching?.stream.send({ requestUnion: { type: "createRequest", value } });
   }
 
-  /** Stops watching a queue. If the server has yet to confirm the watch, {@link follow} calls this again when it does. */
+  /**
+   * Stops watching a queue. If the server has yet to confirm the watch, {@link follow} calls this again when it does.
+   */
   private drop(queue: QueueCache): void {
     const { prefix, watchId } = queue;
     if (this.queues.get(prefix) === queue) this.queues.delete(prefix);
@@ -145,8 +152,9 @@ export class QueueWatches {
   }
 
   /**
-   * Handles the error of a read or a stream. During an outage, it is up to the lease to decide when a lock is lost. After a refusal
-   * the places are lost, because we could no longer notice that their entries were deleted. A later place begins a new watch.
+   * Handles the error of a read or a stream. During an outage, it is up to the lease to decide when a lock is lost.
+   * After a refusal the places are lost, because we could no longer notice that their entries were deleted. A later
+   * place begins a new watch.
    */
   private fail(queue: QueueCache, error: unknown): void {
     if (!(error instanceof QuorateError)) throw error;
@@ -186,7 +194,9 @@ class QueueCache {
     if (place.token <= this.revision) this.updatePlaces();
   }
 
-  /** Replaces the entries with what `read` returns. The watch must have begun before, so that no later change is missed. */
+  /**
+   * Replaces the entries with what `read` returns. The watch must have begun before, so that no later change is missed.
+   */
   async load(read: () => Promise<{ revision: number; kvs: readonly KeyValueMessage[] }>): Promise<void> {
     const early: typeof this.early = [];
     this.early = early;

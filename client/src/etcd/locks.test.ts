@@ -197,7 +197,8 @@ test("the search for forgotten entries spares a key that a new call has taken me
   const { unary } = GrpcConnection.prototype; // oxlint-disable-line typescript/unbound-method
   let [onListed, onSwept, deliver]: (() => void)[] = [];
   let isListed = false;
-  // The search lists the first call's key, and sees the answer only after the release. Its deletion then arrives after the second call.
+  // The search lists the first call's key, and sees the answer only after the release. Its deletion then arrives after
+  // the second call.
   const first = q.lock("jobs", () => new Promise<void>((resolve) => (onListed = resolve)));
   const deleting = new Promise<void>((onDeleting) => {
     t.mock.method(

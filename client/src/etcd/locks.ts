@@ -1,14 +1,15 @@
 /**
  * A client's own entries in the locks' queues on etcd.
  *
- * An entry is a key under a lease, and the revision that creates it is its token. One write creates the key and counts the entries
- * before it, which is all that a free lock needs. Another deletes it. Only an entry that has to wait, or that is held for long,
- * is watched (lock-watches.ts).
+ * An entry is a key under a lease, and the revision that creates it is its token. One write creates the key and counts
+ * the entries before it, which is all that a free lock needs. Another deletes it. Only an entry that has to wait, or
+ * that is held for long, is watched (lock-watches.ts).
  *
- * All entries with the same TTL share a lease, so no single entry can be removed by letting its lease end. And a request that got no
- * answer may still be executed at any later time. Two rules make that harmless:
+ * All entries with the same TTL share a lease, so no single entry can be removed by letting its lease end. And a
+ * request that got no answer may still be executed at any later time. Two rules make that harmless:
  * - After such a request, its key is never used again. So a late deletion cannot hit the entry of another call.
- * - Every few seconds, the client deletes the keys of its leases that no call owns. So a late or forgotten entry does not stay.
+ * - Every few seconds, the client deletes the keys of its leases that no call owns. So a late or forgotten entry does
+ *   not stay.
  */
 
 import { atMost, detached, hasCode, pause, QuorateError } from "@quorate/calls";
@@ -103,7 +104,8 @@ export class EtcdLocks {
       for (let attempt = 1; attempt <= DELETIONS; attempt++) {
         try {
           const { results } = await this.batches.write({ operations: [{ type: "delete", key }] });
-          // A missing key proves nothing if an earlier attempt may have deleted it, or if it may have expired since the work ended.
+          // A missing key proves nothing if an earlier attempt may have deleted it, or if it may have expired since the
+          // work ended.
           wasBroken = results[0]!.count === 0 && attempt === 1 && lease.session.isCertain;
           break;
         } catch (error) {
@@ -135,7 +137,10 @@ export class EtcdLocks {
     this.isCleaningUp = false;
   }
 
-  /** Deletes the keys of a lease that no call owns. Besides late requests, restoring the cluster from a backup can bring them back. */
+  /**
+   * Deletes the keys of a lease that no call owns. Besides late requests, restoring the cluster from a backup can bring
+   * them back.
+   */
   private async sweep({ session }: LockLease): Promise<void> {
     try {
       const options = { timeoutMs: SWEEP_MS, isBackground: true };

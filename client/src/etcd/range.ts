@@ -1,6 +1,6 @@
 /**
- * The call with which the client reads keys. Its response has a hand-written decoder, because the library takes three times as
- * long for a list of a thousand keys. The field numbers are those of `services/etcd/proto`.
+ * The call with which the client reads keys. Its response has a hand-written decoder, because the library takes three
+ * times as long for a list of a thousand keys. The field numbers are those of `services/etcd/proto`.
  */
 
 import { type KeyValueMessage, METHODS, ProtoReader, type RangeRequestMessage } from "@quorate/etcd/wire";

@@ -1,10 +1,10 @@
 /**
  * Lets a watch notice that its cluster was restored from a backup, or has come back empty.
  *
- * Such a cluster often keeps its id, and uses the same revision numbers again for other changes. A watch that resumed there
- * would silently miss changes. So the watch remembers what one key looked like at the revision that it has reached, and
- * reads that key at that revision before it resumes. The read is linearizable, so a member that merely lags behind is not
- * mistaken for a restored one.
+ * Such a cluster often keeps its id, and uses the same revision numbers again for other changes. A watch that resumed
+ * there would silently miss changes. So the watch remembers what one key looked like at the revision that it has
+ * reached, and reads that key at that revision before it resumes. The read is linearizable, so a member that merely
+ * lags behind is not mistaken for a restored one.
  */
 
 import { hasCode, QuorateError } from "@quorate/calls";
@@ -30,8 +30,8 @@ export function sampleOf({ type, kv }: EventMessage): KeySample {
 }
 
 /**
- * Reads the first key of a range at a revision. The result is `future` if the cluster has not reached that revision, and
- * `compacted` if it no longer stores it.
+ * Reads the first key of a range at a revision. The result is `future` if the cluster has not reached that revision,
+ * and `compacted` if it no longer stores it.
  */
 export async function readSample(
   endpoints: Endpoints,

@@ -8,8 +8,8 @@ import { Quorate, TIMEOUT_MS } from "../quorate.ts";
 import { Etcd } from "./etcd.ts";
 
 /**
- * The default logger in a simulation. It drops warnings about outages, which are normal there. A refusal by the cluster fails the
- * run, and so does the error of a job or a listener, such as a failed assertion.
+ * The default logger in a simulation. It drops warnings about outages, which are normal there. A refusal by the cluster
+ * fails the run, and so does the error of a job or a listener, such as a failed assertion.
  */
 const SIMULATION_LOG: Log = {
   ...consoleLog,

@@ -1,6 +1,7 @@
 /**
- * The transactions with which the client writes keys and takes locks. They are its most frequent messages, so they have hand-written
- * codecs, which cover only the fields that the client uses. The field numbers are those of `rpc.proto` in etcd's API.
+ * The transactions with which the client writes keys and takes locks. They are its most frequent messages, so they have
+ * hand-written codecs, which cover only the fields that the client uses. The field numbers are those of `rpc.proto` in
+ * etcd's API.
  */
 
 import {
@@ -28,7 +29,10 @@ interface Span {
   readonly rangeEnd?: Binary;
 }
 
-/** The condition that all keys of a span were last changed at a revision, or before it. A missing key counts as revision 0. */
+/**
+ * The condition that all keys of a span were last changed at a revision, or before it. A missing key counts as
+ * revision 0.
+ */
 export interface Comparison extends Span {
   readonly is: "at" | "before";
   readonly revision: number;

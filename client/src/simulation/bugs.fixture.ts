@@ -1,9 +1,9 @@
 /**
- * Bugs that the client once had, or that its design invites. `bugs.long.test.ts` plants each one, and expects a recipe's simulation to
- * find it.
+ * Bugs that the client once had, or that its design invites. `bugs.long.test.ts` plants each one, and expects a
+ * recipe's simulation to find it.
  *
- * This module is also a hook for Node's module loader, which edits the compiled client as it is loaded. The shipped client
- * therefore needs no switches for tests.
+ * This module is also a hook for Node's module loader, which edits the compiled client as it is loaded. The shipped
+ * client therefore needs no switches for tests.
  */
 
 import type { InitializeHook, LoadHook, ResolveHook } from "node:module";
@@ -130,7 +130,10 @@ export const initialize: InitializeHook<number> = (index) => {
   planted = BUGS[index]!;
 };
 
-/** The bundled package has its own copy of the client, which no edit would reach. So load the package's compiled files instead. */
+/**
+ * The bundled package has its own copy of the client, which no edit would reach. So load the package's compiled files
+ * instead.
+ */
 export const resolve: ResolveHook = (specifier, context, next) => {
   const compiled = new URL("../../../package/dist/entries/testing.js", import.meta.url);
   return next(specifier === "quorate/testing" ? compiled.href : specifier, context);

@@ -24,7 +24,9 @@ const SILENT = { debug() {}, info() {}, warn() {}, error() {} };
 
 /** What has really become of the runs, which each run compares with what it is told about the one before. */
 class History {
-  /** The outcome of each run that has begun, by its due time. It is `interrupted` until the run has returned in time. */
+  /**
+   * The outcome of each run that has begun, by its due time. It is `interrupted` until the run has returned in time.
+   */
   readonly outcomes = new Map<number, EndedRun["outcome"]>();
   private latest = -Infinity;
 
@@ -45,8 +47,8 @@ class History {
 }
 
 /**
- * Hosts close their client again and again, and start a new one. `close` must cut off no work before its time is nearly up, and every
- * run must be either finished or reported to the next one as interrupted.
+ * Hosts close their client again and again, and start a new one. `close` must cut off no work before its time is nearly
+ * up, and every run must be either finished or reported to the next one as interrupted.
  */
 export async function deploying(context: TestContext): Promise<void> {
   const [history, runners, holders, leaders] = [new History(), new Holders(), new Holders(), new Holders()];

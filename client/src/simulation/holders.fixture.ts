@@ -1,9 +1,9 @@
 /**
  * Checks mutual exclusion for locks, leaders and permits.
  *
- * Two holders' code can overlap, because a paused holder cannot be stopped. What the client promises is this: work begins
- * only while its lock is held, a holder that runs normally is told to stop before its successor begins, and a call
- * succeeds only if nobody else began during its work. The hosts share this object, so it sees all of them.
+ * Two holders' code can overlap, because a paused holder cannot be stopped. What the client promises is this: work
+ * begins only while its lock is held, a holder that runs normally is told to stop before its successor begins, and a
+ * call succeeds only if nobody else began during its work. The hosts share this object, so it sees all of them.
  */
 
 import assert from "node:assert/strict";
@@ -95,7 +95,10 @@ export class Holders {
     return this.working.get(token)!.later.splice(0);
   }
 
-  /** Records that a holder still had its lock after `later` had begun. Returns whether there were enough permits for that. */
+  /**
+   * Records that a holder still had its lock after `later` had begun. Returns whether there were enough permits for
+   * that.
+   */
   private mayHold(later: readonly Working[]): boolean {
     return later.every((work) => ++work.overlaps < this.permits);
   }

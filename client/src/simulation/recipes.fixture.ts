@@ -184,8 +184,8 @@ async function register(context: TestContext): Promise<void> {
 }
 
 /**
- * Transactions count up two keys together, and keep a third key only while the count is odd. Hosts follow them with live
- * maps, which must show whole transactions in order, stand still once closed, and catch up after the faults.
+ * Transactions count up two keys together, and keep a third key only while the count is odd. Hosts follow them with
+ * live maps, which must show whole transactions in order, stand still once closed, and catch up after the faults.
  */
 async function live(context: TestContext): Promise<void> {
   const maps = new Map<string, LiveMap>();

@@ -1,7 +1,7 @@
 /**
- * What the simulations of the client's recipes share. Each one has two phases. In the first, hosts use a recipe while the
- * simulator injects faults, and checkers watch for violations of safety. In the second, the faults have ended, and the
- * recipe has to work again within a bounded time.
+ * What the simulations of the client's recipes share. Each one has two phases. In the first, hosts use a recipe while
+ * the simulator injects faults, and checkers watch for violations of safety. In the second, the faults have ended, and
+ * the recipe has to work again within a bounded time.
  */
 
 import assert from "node:assert/strict";
@@ -18,8 +18,8 @@ export const TTL_MS = 2000;
 /** How long faults are injected. */
 const FAULTS_MS = 4500;
 /**
- * How long a recipe may take to recover. The slowest step is a watch that has to notice a silent connection, which takes
- * two PINGs of 6 s each.
+ * How long a recipe may take to recover. The slowest step is a watch that has to notice a silent connection, which
+ * takes two PINGs of 6 s each.
  */
 const RECOVERY_MS = 30_000;
 
@@ -79,8 +79,8 @@ export function tolerate(error: unknown): undefined {
 }
 
 /**
- * Wraps work that contains checks. `lead` and `every` discard the error of a leader that was deposed, and that is when the
- * checks matter most. So the error is thrown from a timer instead, which fails the run.
+ * Wraps work that contains checks. `lead` and `every` discard the error of a leader that was deposed, and that is when
+ * the checks matter most. So the error is thrown from a timer instead, which fails the run.
  */
 export function loudly<Argument, Result>(
   work: (argument: Argument) => Promise<Result>,
@@ -92,7 +92,9 @@ export function loudly<Argument, Result>(
     });
 }
 
-/** Waits until nobody holds or waits for a lock with a prefix, which shows that no attempt has left its entry behind. */
+/**
+ * Waits until nobody holds or waits for a lock with a prefix, which shows that no attempt has left its entry behind.
+ */
 export function allReleased({ cluster }: TestContext, prefix = ""): Promise<void> {
   const q = cluster.connect();
   return eventually("all locks are free", async () => (await q.locks({ prefix })).length === 0);

@@ -1,8 +1,9 @@
 /**
  * Simulations of the hazards that come from sharing one lease among a client's locks.
  *
- * In both, each host holds a lock of its own from beginning to end, as a leader would. That keeps its lease alive, so an entry that
- * the client forgets never expires. The TTL is longer than all faults, so no lock may be lost unless somebody breaks it.
+ * In both, each host holds a lock of its own from beginning to end, as a leader would. That keeps its lease alive, so
+ * an entry that the client forgets never expires. The TTL is longer than all faults, so no lock may be lost unless
+ * somebody breaks it.
  */
 
 import assert from "node:assert/strict";
@@ -16,10 +17,14 @@ import { allReleased, endure, eventually, idle, pick, tolerate } from "./scenari
 const ttlMs = 60_000;
 const HOSTS = ["host1", "host2", "host3"];
 
-/** Calls give up, and their requests are delayed or lose their answers. No entry may stay behind, and no holder may lose its own. */
+/**
+ * Calls give up, and their requests are delayed or lose their answers. No entry may stay behind, and no holder may lose
+ * its own.
+ */
 export async function sharing(context: TestContext): Promise<void> {
   const { cluster, network } = context;
-  // What a host sends over a link that is cut arrives when the link is back, long after its client has turned to another member.
+  // What a host sends over a link that is cut arrives when the link is back, long after its client has turned to
+  // another member.
   const delayRequests = async (): Promise<void> => {
     for (let round = 0; round < 3; round++) {
       await idle(400);

@@ -1,9 +1,11 @@
 /**
- * Lets one client's concurrent writes share a transaction. Writes of keys commit one after the other, and each transaction waits for the
- * disk and the standby, so a few thousand at once would otherwise run out of time. Each write still gets its own revision and result.
+ * Lets one client's concurrent writes share a transaction. Writes of keys commit one after the other, and each
+ * transaction waits for the disk and the standby, so a few thousand at once would otherwise run out of time. Each write
+ * still gets its own revision and result.
  *
- * A write is sent at once if no other is under way. Those that come up meanwhile form the next batch. A batch is tried only once, because
- * each of its writes has its own signal and timeout. If it was certainly not executed, they go on separately.
+ * A write is sent at once if no other is under way. Those that come up meanwhile form the next batch. A batch is tried
+ * only once, because each of its writes has its own signal and timeout. If it was certainly not executed, they go on
+ * separately.
  */
 
 import { atMost, detached, type Limit, QuorateError, requestMs, waitFor } from "@quorate/calls";

@@ -1,6 +1,6 @@
 /**
- * The store behind `memory://NAME`, which all clients of one process share. It answers without a timer or a socket, so it works while
- * a test's clock stands still. Its leases use real time, so a test that skips an hour loses no lock.
+ * The store behind `memory://NAME`, which all clients of one process share. It answers without a timer or a socket, so
+ * it works while a test's clock stands still. Its leases use real time, so a test that skips an hour loses no lock.
  */
 
 import { closed, detached } from "@quorate/calls";
@@ -38,7 +38,10 @@ type Entry = NewEntry & Lease & { readonly token: number };
 
 /** How many revisions the history keeps. */
 const HISTORY = 10_000;
-/** After this many calls in one turn of the event loop, the next call waits for a new turn. A loop of calls would otherwise starve all timers. */
+/**
+ * After this many calls in one turn of the event loop, the next call waits for a new turn. A loop of calls would
+ * otherwise starve all timers.
+ */
 const CALLS_PER_TURN = 1000;
 /** The stores are global, because a framework may load several copies of this package into one process. */
 const STORES: unique symbol = Symbol.for("quorate.memoryStores");
@@ -93,7 +96,10 @@ class Memory implements Operations {
   private revision = 0;
   private token = 0;
   private readonly keys = new Map<Hex, { readonly row: Row; readonly owner: string | undefined }>();
-  /** The changes of each recent revision, with the rows that they have replaced. The last item belongs to the current revision. */
+  /**
+   * The changes of each recent revision, with the rows that they have replaced. The last item belongs to the current
+   * revision.
+   */
   private readonly history: { readonly row: Row; readonly old: Row | undefined }[][] = [];
   private readonly keyLeases = new Map<string, Lease>();
   private readonly entries = new Map<string, Entry>();
@@ -113,7 +119,10 @@ class Memory implements Operations {
     return rows === undefined ? "compacted" : { revision: this.revision, rows, next: null };
   }
 
-  /** Returns no list of changed keys, so every watch reads its own changes. Such a list saves queries, which cost nothing in memory. */
+  /**
+   * Returns no list of changed keys, so every watch reads its own changes. Such a list saves queries, which cost
+   * nothing in memory.
+   */
   touched(): AnswerOf<"touched"> {
     return { revision: this.revision, keys: null };
   }

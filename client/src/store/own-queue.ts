@@ -1,11 +1,17 @@
-/** One client's part in one lock's queue: what it still has to tell the store, and which of its entries wait. sync.ts sends the requests. */
+/**
+ * One client's part in one lock's queue: what it still has to tell the store, and which of its entries wait. sync.ts
+ * sends the requests.
+ */
 
 import type { Place } from "../queue.ts";
 import type { Hex, NewEntry, QueueAnswer, QueueRequest } from "./store.ts";
 
 export interface Join {
   readonly entry: NewEntry;
-  /** Is called with the entry's token, or null if the lock is busy, and the time at which the request was sent. Returns the entry's place. */
+  /**
+   * Is called with the entry's token, or null if the lock is busy, and the time at which the request was sent. Returns
+   * the entry's place.
+   */
   readonly onAnswer: (token: number | null, askedAt: number) => Place | undefined;
   readonly onError: (error: unknown) => void;
 }
@@ -74,8 +80,8 @@ export class OwnQueue {
   }
 
   /**
-   * Returns the next request. The caller must pass it to {@link onAnswer} or {@link onFailure} before it asks for another.
-   * The queue stays due if some of its changes have no room.
+   * Returns the next request. The caller must pass it to {@link onAnswer} or {@link onFailure} before it asks for
+   * another. The queue stays due if some of its changes have no room.
    */
   request(budget: RequestBudget): QueueRequest {
     const leave = [...this.leaves.keys()].slice(0, budget.changes);
@@ -107,7 +113,10 @@ export class OwnQueue {
     if (this.waiting.size > 0) this.dueAt = Math.min(this.dueAt, performance.now() + this.pauseMs(answer, hasHints));
   }
 
-  /** Lets an entry hold the lock. Returns false if it is not among the waiting ones, for example because its join is still unanswered. */
+  /**
+   * Lets an entry hold the lock. Returns false if it is not among the waiting ones, for example because its join is
+   * still unanswered.
+   */
   grant(id: string): boolean {
     this.waiting.get(id)?.grant();
     return this.waiting.delete(id);
@@ -122,12 +131,17 @@ export class OwnQueue {
     }
   }
 
-  /** Rejects every pending attempt to join this lock's queue, sent or not. Each caller tries again with a new entry id. */
+  /**
+   * Rejects every pending attempt to join this lock's queue, sent or not. Each caller tries again with a new entry id.
+   */
   failJoins(error: unknown): void {
     for (const { onError } of this.joins.splice(0)) onError(error);
   }
 
-  /** Returns how long the waiters pause before they poll the store again. They poll often near the front of a queue that moves, and rarely otherwise. */
+  /**
+   * Returns how long the waiters pause before they poll the store again. They poll often near the front of a queue that
+   * moves, and rarely otherwise.
+   */
   private pauseMs({ ahead, dueMs }: QueueAnswer, hasHints: boolean): number {
     const [first] = this.waiting.keys();
     // An entry that stays beyond its time is pinned by a transaction, and no hint announces the end of that.

@@ -1,6 +1,6 @@
 /**
- * The client's tables in PostgreSQL, and the functions that implement the operations of store.ts. The comments are part of the SQL,
- * because teams read it in their migrations. docs/internals/tours/postgres-client.md explains the design.
+ * The client's tables in PostgreSQL, and the functions that implement the operations of store.ts. The comments are part
+ * of the SQL, because teams read it in their migrations. docs/internals/tours/postgres-client.md explains the design.
  */
 
 import { callChecks, FUNCTION_SETTINGS, statementsIn, type Tables } from "@quorate/postgres";

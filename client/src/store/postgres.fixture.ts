@@ -1,4 +1,7 @@
-/** Real PostgreSQL servers for the client's tests. The client always logs in as `app`, an ordinary role that owns its database. */
+/**
+ * Real PostgreSQL servers for the client's tests. The client always logs in as `app`, an ordinary role that owns its
+ * database.
+ */
 
 import { after, type TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
@@ -21,7 +24,10 @@ export interface TestDatabase extends Server {
   readonly sql: (text: string) => Promise<unknown>;
 }
 
-/** Killing a process loses no unsynced writes, and syncing all files after a crash can take longer than a call's timeout. */
+/**
+ * Killing a process loses no unsynced writes, and syncing all files after a crash can take longer than a call's
+ * timeout.
+ */
 const QUICK = ["fsync=off"];
 
 /** Starts one server for the tests of a file. Each test gets a database of its own. */
@@ -38,8 +44,8 @@ export function sharedPostgres(isPooled: boolean = false): (t: TestContext) => P
 }
 
 /**
- * Presents one server as the three nodes that the shared fault suites expect. Each node is a proxy. The crash of any node kills the server,
- * which starts again while most nodes are up. guarantees.clients.test.ts has real standbys.
+ * Presents one server as the three nodes that the shared fault suites expect. Each node is a proxy. The crash of any
+ * node kills the server, which starts again while most nodes are up. guarantees.clients.test.ts has real standbys.
  */
 export async function startPostgresNodes(isPooled: boolean): Promise<FaultyCluster> {
   const { server, host, stop } = await start(isPooled);

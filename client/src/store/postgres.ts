@@ -45,9 +45,10 @@ export class PostgresStore implements Store {
     options: StoreOptions,
   ): Promise<AnswerOf<Name>> {
     const json = JSON.stringify(request);
-    // A notification with a waiter's id is its grant, and any role can send one. So those ids must stay out of the statement's text,
-    // which monitoring roles can read. The other requests stay in the text, because only such a statement can get a time limit.
-    // Their JSON needs no escaping, because everything that comes from the application is a number, a flag or hexadecimal.
+    // A notification with a waiter's id is its grant, and any role can send one. So those ids must stay out of the
+    // statement's text, which monitoring roles can read. The other requests stay in the text, because only such a
+    // statement can get a time limit. Their JSON needs no escaping, because everything that comes from the application
+    // is a number, a flag or hexadecimal.
     const [argument, parameter] = name === "sync" ? ["$1", json] : [`'${json}'`, undefined];
     const text = `SELECT ${SCHEMA}.call(${this.version}, ${this.useTimeline}, '${name}', ${argument})`;
     for (;;) {

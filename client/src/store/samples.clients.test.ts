@@ -1,4 +1,6 @@
-/** This build must keep working on the tables that an earlier one has left, with their functions, keys, locks and jobs. */
+/**
+ * This build must keep working on the tables that an earlier one has left, with their functions, keys, locks and jobs.
+ */
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";

@@ -134,7 +134,10 @@ export class StoreBackend implements Backend {
     const { signal, isBackground = false } = options;
     const range = rangeOf(keys);
     let request = { ...range, after: options.after };
-    /** The changes of a revision that continues on the next page. They are held back, so that nobody sees half of a transaction. */
+    /**
+     * The changes of a revision that continues on the next page. They are held back, so that nobody sees half of a
+     * transaction.
+     */
     const unfinished: Change[] = [];
     const isOver = (): boolean => signal.aborted;
     for (let hasBegun = false; !isOver(); hasBegun = true) {

@@ -1,8 +1,10 @@
 /**
- * The few operations that PostgreSQL and memory provide. store-backend.ts builds the client's whole `Backend` on them, so a unit test on
- * `memory://` runs nearly the same code as production. Each operation is atomic, and its request and answer are plain JSON.
+ * The few operations that PostgreSQL and memory provide. store-backend.ts builds the client's whole `Backend` on them,
+ * so a unit test on `memory://` runs nearly the same code as production. Each operation is atomic, and its request and
+ * answer are plain JSON.
  *
- * A store has keys, a short history of their changes, and leases. A lease with a name is an entry in that lock's queue (../queue.ts).
+ * A store has keys, a short history of their changes, and leases. A lease with a name is an entry in that lock's queue
+ * (../queue.ts).
  */
 
 import { QuorateError } from "@quorate/calls";
@@ -24,7 +26,10 @@ export interface Range {
 /** A key, its value or null for a deletion, and the revision of the change. */
 export type Row = readonly [key: Hex, value: Hex | null, revision: number];
 
-/** A part of a long answer. `next` has the fields to change in the request for the following part, and is null in the last one. */
+/**
+ * A part of a long answer. `next` has the fields to change in the request for the following part, and is null in the
+ * last one.
+ */
 export interface Page {
   readonly revision: number;
   readonly rows: readonly Row[];
@@ -39,11 +44,16 @@ export interface NewEntry extends Mode {
   readonly delayMs: number;
 }
 
-/** What a client wants of one queue. The store removes entries first, then adds entries, and then looks who holds the lock. */
+/**
+ * What a client wants of one queue. The store removes entries first, then adds entries, and then looks who holds the
+ * lock.
+ */
 export interface QueueRequest {
   readonly name: Hex;
   readonly leave: readonly string[];
-  /** Entries whose join was not answered. They are removed, and cannot be added any more by a request that arrives late. */
+  /**
+   * Entries whose join was not answered. They are removed, and cannot be added any more by a request that arrives late.
+   */
   readonly cancel: readonly string[];
   readonly join: readonly NewEntry[];
   /** The token of the client's first waiting entry, if it has one. */
@@ -97,13 +107,18 @@ interface StoredEntry extends Mode {
   readonly isBroken: boolean;
 }
 
-/** A missing `revision` or `after` stands for the current revision. `compacted` means that the store does not have the given one. */
+/**
+ * A missing `revision` or `after` stands for the current revision. `compacted` means that the store does not have the
+ * given one.
+ */
 export interface Operations {
   /** Reads keys in their order, as they were at a revision. */
   read(request: Range & { readonly revision: number | undefined }): Page | "compacted";
   /** Reads the changes after a revision, in their order. */
   changes(request: Range & { readonly after: number | undefined }): Page | "compacted";
-  /** Lists the keys that have changed after a revision. `keys` is null if there are many, or if the store cannot tell. */
+  /**
+   * Lists the keys that have changed after a revision. `keys` is null if there are many, or if the store cannot tell.
+   */
   touched(request: { readonly after: number }): { readonly revision: number; readonly keys: readonly Hex[] | null };
   /** Applies commits in their order, each as a revision of its own. */
   commit(request: readonly StoreCommit[]): readonly Committed[];
@@ -123,7 +138,10 @@ export type RequestOf<Name extends Operation> = Parameters<Operations[Name]>[0];
 export type AnswerOf<Name extends Operation> = ReturnType<Operations[Name]>;
 export type StoreOptions = Omit<QueryOptions, "effect">;
 
-/** The hints that keys have changed, and that a lock was broken or waits for a fenced transaction. Any other hint is the id of an entry that now holds its lock. */
+/**
+ * The hints that keys have changed, and that a lock was broken or waits for a fenced transaction. Any other hint is the
+ * id of an entry that now holds its lock.
+ */
 export const KEYS_HINT = "keys";
 export const BROKEN_HINT = "broken";
 

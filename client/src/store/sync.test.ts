@@ -15,7 +15,10 @@ import { Watches } from "./watches.ts";
 
 const LOCK = { ttlSeconds: 3600, lockDelayMs: 0, permits: 1, isShared: false, ifFree: false };
 
-/** Records the requests to a store. While `link.isDown` is set, their outcome is unknown, as behind a pooler without a server. */
+/**
+ * Records the requests to a store. While `link.isDown` is set, their outcome is unknown, as behind a pooler without a
+ * server.
+ */
 function start(t: TestContext) {
   const store = new MemoryStore(crypto.randomUUID());
   const call = store.call.bind(store);

@@ -1,12 +1,13 @@
 /**
  * Keeps a client's locks and leases in step with its store.
  *
- * One `sync` request is under way at a time. It carries the joins and releases that have come up since the last one, so concurrent
- * callers share a transaction, and nobody waits for a batch to fill. A few times in each TTL, a request is a _heartbeat_, which also
- * renews all leases and asks about all waiting entries. A _hint_ is a notification from the store. It only
- * reports early what the next request would show, so a lost hint just causes a delay.
+ * One `sync` request is under way at a time. It carries the joins and releases that have come up since the last one, so
+ * concurrent callers share a transaction, and nobody waits for a batch to fill. A few times in each TTL, a request is a
+ * _heartbeat_, which also renews all leases and asks about all waiting entries. A _hint_ is a notification from the
+ * store. It only reports early what the next request would show, so a lost hint just causes a delay.
  *
- * A request that is too large for its timeout would fail again and again. So each has a limited size, and the rest follows in the next.
+ * A request that is too large for its timeout would fail again and again. So each has a limited size, and the rest
+ * follows in the next.
  */
 
 import { randomUUID } from "node:crypto";
@@ -62,10 +63,15 @@ export class Sync {
   private readonly queues = new Map<Hex, OwnQueue>();
   /** The queue of each entry from its request until its release. A hint may arrive before the answer to the join. */
   private readonly names = new Map<string, Hex>();
-  /** The callbacks that wait for the end of the current or the next request. If that request fails, they get its error. */
+  /**
+   * The callbacks that wait for the end of the current or the next request. If that request fails, they get its error.
+   */
   private readonly observers = new Set<(error?: unknown) => void>();
   private readonly backoff = new Backoff(1, POLL_MS);
-  /** The times of the next heartbeat, the next sweep and the next look at the revision, on the clock of `performance.now`. */
+  /**
+   * The times of the next heartbeat, the next sweep and the next look at the revision, on the clock of
+   * `performance.now`.
+   */
   private readonly due = { heartbeat: 0, sweep: 0, keys: 0 };
   /** The ids that the current heartbeat has yet to renew. The next heartbeat waits for them. */
   private unrenewed: string[] = [];
@@ -139,7 +145,10 @@ export class Sync {
     this.wake();
   }
 
-  /** Succeeds if the store answers. A recent heartbeat is proof enough, so pings add no statements to those of an idle client. */
+  /**
+   * Succeeds if the store answers. A recent heartbeat is proof enough, so pings add no statements to those of an idle
+   * client.
+   */
   async ping(signal: AbortSignal): Promise<void> {
     if (this.isClosed) throw closed();
     if (!this.isRunning && performance.now() < this.answeredAt + HEARTBEAT_MS) return;
@@ -177,7 +186,8 @@ export class Sync {
 
   private placeOf(name: Hex, { id, ttlMs }: NewEntry, token: number, askedAt: number): Place {
     const validity = this.keep(id, ttlMs, askedAt, () => place.lose());
-    // Hints keep a connection open for good. A client that never waits for a lock, and holds each only briefly, does without them.
+    // Hints keep a connection open for good. A client that never waits for a lock, and holds each only briefly, does
+    // without them.
     const timer = this.wantsHints ? undefined : setTimeout(() => this.listen(), WATCH_AFTER_MS).unref();
     const release = async (): Promise<boolean> => {
       clearTimeout(timer);
@@ -221,7 +231,8 @@ export class Sync {
   private wake(): void {
     if (this.isRunning) return;
     this.isRunning = true;
-    // The loop serves all callers, so it must not keep the async context of this one. It begins after the calls of the same step.
+    // The loop serves all callers, so it must not keep the async context of this one. It begins after the calls of the
+    // same step.
     detached(() => queueMicrotask(() => void this.run()));
   }
 
@@ -259,8 +270,8 @@ export class Sync {
 
   private queueRequests(now: number): QueueRequest[] {
     const queues = [...this.queues.values()];
-    // Each unanswered join has to be cancelled. No queue sends a new join until that is done, so however long an outage lasts, there
-    // are never more cancels than one request has joins.
+    // Each unanswered join has to be cancelled. No queue sends a new join until that is done, so however long an outage
+    // lasts, there are never more cancels than one request has joins.
     const budget = { changes: MAX_CHANGES, allowsJoins: !queues.some(({ hasCancels }) => hasCancels) };
     const requests: QueueRequest[] = [];
     for (const queue of queues) {
@@ -315,7 +326,8 @@ export class Sync {
       queue.onFailure(asked, mayBeExecuted);
       this.moveToBack(queue);
     }
-    // The joins that had no room in the request fail too. Otherwise they could come up faster than failing requests remove them.
+    // The joins that had no room in the request fail too. Otherwise they could come up faster than failing requests
+    // remove them.
     for (const queue of this.queues.values()) {
       queue.failJoins(error);
       if (!queue.isNeeded) this.queues.delete(queue.name);
@@ -331,13 +343,19 @@ export class Sync {
     if (queue.isNeeded) this.queues.set(queue.name, queue);
   }
 
-  /** Returns a request's timeout. One that hangs must leave time for another, on a new connection, before any lease is given up. */
+  /**
+   * Returns a request's timeout. One that hangs must leave time for another, on a new connection, before any lease is
+   * given up.
+   */
   private attemptMs(): number {
     const shareMs = Math.min(this.timeoutMs, this.shortestTtlMs) / RENEWALS;
     return Math.min(Math.max(shareMs, ATTEMPT_MS.least), ATTEMPT_MS.most);
   }
 
-  /** Returns how long a read or write may keep a renewal waiting. The renewal has neither timed out then, nor is it too late. */
+  /**
+   * Returns how long a read or write may keep a renewal waiting. The renewal has neither timed out then, nor is it too
+   * late.
+   */
   private patienceMs(): number {
     return this.leases.size === 0 ? Infinity : WAIT_SHARE * Math.min(this.attemptMs(), this.shortestTtlMs / RENEWALS);
   }

@@ -18,7 +18,10 @@ import { StoreBackend } from "./store-backend.ts";
 const start = sharedPostgres();
 const VERSION = `SELECT ${SCHEMA}.version()`;
 
-/** The next version adds a column and an index to the busiest table, and a table in which its function notes the versions of its callers. */
+/**
+ * The next version adds a column and an index to the busiest table, and a table in which its function notes the
+ * versions of its callers.
+ */
 const NEXT: Tables = {
   ...CLIENT_TABLES,
   version: CLIENT_TABLES.version + 1,

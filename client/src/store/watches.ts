@@ -1,6 +1,6 @@
 /**
- * Wakes a client's watches when their keys have changed. A hint does not say which keys those are, because any role may listen to it. So
- * one request asks that for all waiting watches, and only those that are affected read their changes.
+ * Wakes a client's watches when their keys have changed. A hint does not say which keys those are, because any role may
+ * listen to it. So one request asks that for all waiting watches, and only those that are affected read their changes.
  */
 
 import { detached, pause } from "@quorate/calls";
@@ -9,12 +9,18 @@ import { isIn, type Range, type Store } from "./store.ts";
 
 interface Waiter {
   readonly range: Range;
-  /** The watch has no unreported changes up to this revision. It advances during the wait, so that a quiet watch is never compacted. */
+  /**
+   * The watch has no unreported changes up to this revision. It advances during the wait, so that a quiet watch is
+   * never compacted.
+   */
   revision: number;
   readonly wake: () => void;
 }
 
-/** The pause after a request that has found only other keys. It limits what each instance pays for writes that it does not watch. */
+/**
+ * The pause after a request that has found only other keys. It limits what each instance pays for writes that it does
+ * not watch.
+ */
 const UNRELATED_MS = 100;
 
 export class Watches {
@@ -38,7 +44,8 @@ export class Watches {
   }
 
   /**
-   * Waits until a range may have changed after a revision, or until the signal aborts. Resolves to the revision from which to read on.
+   * Waits until a range may have changed after a revision, or until the signal aborts. Resolves to the revision from
+   * which to read on.
    * @param hints - The value of {@link hints} before the watch's last read.
    */
   next(range: Range, revision: number, hints: number, signal: AbortSignal): Promise<number> {

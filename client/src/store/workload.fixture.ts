@@ -1,4 +1,6 @@
-/** Clients that use keys, a lock and a watch while a test causes faults. Their histories go through the lab's checkers. */
+/**
+ * Clients that use keys, a lock and a watch while a test causes faults. Their histories go through the lab's checkers.
+ */
 
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
@@ -101,7 +103,9 @@ class Workload {
     }
   }
 
-  /** Reads a key, and then replaces what it has read. No write is blind, so none can hide that an earlier one was lost. */
+  /**
+   * Reads a key, and then replaces what it has read. No write is blind, so none can hide that an earlier one was lost.
+   */
   async useKey(q: Quorate, client: string): Promise<void> {
     const { keys } = this;
     const key = "register";
@@ -120,7 +124,9 @@ class Workload {
     }
   }
 
-  /** The history has the lock from the beginning of the work until its signal aborts, which it also does at the release. */
+  /**
+   * The history has the lock from the beginning of the work until its signal aborts, which it also does at the release.
+   */
   useLock(q: Quorate): Promise<void> {
     const work = async ({ token, signal, put }: Lock): Promise<void> => {
       const record = (type: LockOp["type"]): unknown =>

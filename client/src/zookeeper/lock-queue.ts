@@ -1,6 +1,7 @@
 /**
- * The locks' queues on ZooKeeper. An entry is an ephemeral sequential node, as in Curator's `InterProcessMutex`, and the zxid of its
- * creation is its token. Its parent is a container node, which the servers delete soon after its last child.
+ * The locks' queues on ZooKeeper. An entry is an ephemeral sequential node, as in Curator's `InterProcessMutex`, and
+ * the zxid of its creation is its token. Its parent is a container node, which the servers delete soon after its last
+ * child.
  */
 
 import { randomUUID } from "node:crypto";
@@ -84,7 +85,10 @@ export class OwnEntry {
     return undefined;
   }
 
-  /** Creates the node, and returns the queue after that. Returns undefined if the request has `ifFree` and the lock is busy. */
+  /**
+   * Creates the node, and returns the queue after that. Returns undefined if the request has `ifFree` and the lock is
+   * busy.
+   */
   private async create(onFailure: OnFailure): Promise<readonly Node[] | undefined> {
     const { session, directory, start, request } = this;
     const list = read("getChildren2", directory);
@@ -96,9 +100,10 @@ export class OwnEntry {
         const own = { ...request, path: start };
         if (!holdersIn([...queueIn(directory, found), own]).includes(own)) return undefined;
         hasDirectory = !isMissing(found);
-        // This check fails if anybody has joined since the read, so a call that loses never stands in the way of the next one. It
-        // needs the directory's `Stat`, which follows the children in the reply. A shared call does without it, because other
-        // readers would keep making it fail. If it races with a writer, it leaves the queue again at once.
+        // This check fails if anybody has joined since the read, so a call that loses never stands in the way of the
+        // next one. It needs the directory's `Stat`, which follows the children in the reply. A shared call does
+        // without it, because other readers would keep making it fail. If it races with a writer, it leaves the queue
+        // again at once.
         if (hasDirectory && !request.isShared) operations.push(check(start + nextSequence(readStat(found.body))));
       }
       if (!hasDirectory) operations.unshift(create(directory, { data: null, flags: CONTAINER }));
@@ -164,7 +169,10 @@ export class OwnEntry {
     return true;
   }
 
-  /** Deletes the node, as {@link Place.release} describes. The session outlives the entry, so this goes on until it succeeds. */
+  /**
+   * Deletes the node, as {@link Place.release} describes. The session outlives the entry, so this goes on until it
+   * succeeds.
+   */
   private async release(): Promise<boolean> {
     const { session, shared } = this;
     this.ending.abort();
@@ -190,8 +198,8 @@ export class OwnEntry {
   }
 
   /**
-   * Deletes the node after a request without an answer. The `sync` ensures that this request has been executed, or never will be,
-   * because the servers refuse requests from a session's former connections.
+   * Deletes the node after a request without an answer. The `sync` ensures that this request has been executed, or
+   * never will be, because the servers refuse requests from a session's former connections.
    */
   private async findAndDelete(): Promise<void> {
     const [, own] = await this.session.callAll([sync(this.start), readEphemerals(this.start)], READ);
@@ -204,7 +212,10 @@ export async function readLocks(session: Caller, names: Keys): Promise<readonly 
   return statusOf(await readEntries(session, names));
 }
 
-/** Deletes the holders' nodes. A node with a lock-delay gets a new version instead, which fences its holder but keeps the next one waiting. */
+/**
+ * Deletes the holders' nodes. A node with a lock-delay gets a new version instead, which fences its holder but keeps
+ * the next one waiting.
+ */
 export async function breakLock(session: Caller, name: string): Promise<number> {
   const [status] = await readLocks(session, name);
   const breaking = (status?.holders ?? []).map(async ({ id, value }) => {

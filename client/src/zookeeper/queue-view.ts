@@ -1,8 +1,8 @@
 /**
  * Reads one lock's queue on behalf of all of a session's entries in it.
  *
- * ZooKeeper can only list a directory as a whole. If each entry did that for itself, a thousand waiting calls would read a million
- * names for each change. So the entries share their reads, and only one of them watches at a time.
+ * ZooKeeper can only list a directory as a whole. If each entry did that for itself, a thousand waiting calls would
+ * read a million names for each change. So the entries share their reads, and only one of them watches at a time.
  */
 
 import { detached, hasCode } from "@quorate/calls";
@@ -34,7 +34,9 @@ export class QueueView {
   private lastRead: Promise<unknown> = Promise.resolve();
   /** The places that wait, by their paths. */
   private readonly waiters = new Map<string, Mode & { readonly place: Place; readonly end: () => void }>();
-  /** Aborted to make the watch begin again, because the waiters have changed. It is undefined while there is no watch. */
+  /**
+   * Aborted to make the watch begin again, because the waiters have changed. It is undefined while there is no watch.
+   */
   private round: AbortController | undefined;
 
   /** Returns the session's view of a queue. The caller must {@link leave} it. */
@@ -83,8 +85,8 @@ export class QueueView {
       try {
         await this.awaitChange(round.signal);
       } catch (error) {
-        // Keep retrying during an outage, because it is up to the session to decide when a place is lost. After a refusal, we could no
-        // longer notice a place's turn.
+        // Keep retrying during an outage, because it is up to the session to decide when a place is lost. After a
+        // refusal, we could no longer notice a place's turn.
         if (!hasCode(error, "unavailable")) for (const path of this.waiters.keys()) this.endWait(path);
       }
       round.abort();

@@ -45,7 +45,9 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
   /** The signal and the timeout of the application's call, if it has any. */
   readonly limit?: Limit | undefined;
-  /** Called after each attempt that has failed. It is not used together with `limit`, which records the reason itself. */
+  /**
+   * Called after each attempt that has failed. It is not used together with `limit`, which records the reason itself.
+   */
   readonly onFailure?: OnFailure | undefined;
 }
 

@@ -3,7 +3,8 @@ set -eu
 
 case ",$FOUNDERS" in
   *",$QUORATE_NAME="*)
-    # The first three pods found the cluster, but only if all three are present and empty. See config.yaml for MAY_FOUND.
+    # The first three pods found the cluster, but only if all three are present and empty. See config.yaml for
+    # MAY_FOUND.
     if [ "$MAY_FOUND" = true ]; then quorate init; fi
     exec quorate serve --cluster "$FOUNDERS"
     ;;

@@ -4,7 +4,9 @@ import { fromTypeOrm, Transactions } from "quorate/transactions";
 import type { DataSource } from "typeorm";
 import { addTransactionalDataSource, Propagation, runInTransaction } from "typeorm-transactional";
 
-/** Lets typeorm-transactional open the run's transaction, so that repositories and `@Transactional()` methods join it. */
+/**
+ * Lets typeorm-transactional open the run's transaction, so that repositories and `@Transactional()` methods join it.
+ */
 function ambient(name: string, dataSource: DataSource) {
   addTransactionalDataSource({ name, dataSource });
   return fromTypeOrm(dataSource).openWith((work) =>
@@ -23,7 +25,8 @@ function ambient(name: string, dataSource: DataSource) {
         new Transactions({
           participants: {
             stock: { url: process.env.STOCK_URL, orm: ambient("stock", stock) },
-            // The last database commits first and stores the decision, so this PostgreSQL needs no prepared transactions.
+            // The last database commits first and stores the decision, so this PostgreSQL needs no prepared
+            // transactions.
             orders: { url: process.env.ORDERS_URL, orm: ambient("orders", orders) },
           },
           strict: process.env.NODE_ENV === "test",

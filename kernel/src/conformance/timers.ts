@@ -120,7 +120,8 @@ export const timerScenarios: readonly Scenario[] = [
         const [x, y] = [`x${i}`, `y${i}`];
         cluster.perform("a", setTimer(x, 5, [cancelTimer(y)]), setTimer(y, 5, [cancelTimer(x)]));
         const fired = () => cluster.timersFired("a", x).length + cluster.timersFired("a", y).length;
-        // After a stall, Node may fire the marker's longer timer first, so the marker alone does not show that these were due.
+        // After a stall, Node may fire the marker's longer timer first, so the marker alone does not show that these
+        // were due.
         await cluster.until("one of them fires", () => fired() > 0);
         await marker(cluster);
         cluster.check(fired() === 1, "a timer that is due but has not fired can be cancelled");

@@ -14,8 +14,8 @@ function record<T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<
 }
 
 /**
- * Strings of any code points except surrogates. fast-check's own unit `binary` gives the same, but first spends a second
- * on a table of all code points.
+ * Strings of any code points except surrogates. fast-check's own unit `binary` gives the same, but first spends a
+ * second on a table of all code points.
  */
 const anyText = fc.string({
   unit: fc

@@ -107,7 +107,10 @@ export function checkedConditions<V extends Vocabulary, P extends Process<V>>(
   return conditions;
 }
 
-/** @throws TypeError or RangeError unless a time or a duration is a number of milliseconds. A string would be appended to the clock. */
+/**
+ * @throws TypeError or RangeError unless a time or a duration is a number of milliseconds. A string would be appended
+ *   to the clock.
+ */
 export function checkMs(name: string, value: unknown): void {
   if (typeof value === "number" && value >= 0) return;
   const message = `${name} is ${shownValue(value)}, but must be a number of milliseconds, and not negative`;

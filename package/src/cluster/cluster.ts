@@ -107,7 +107,8 @@ export class Cluster {
   /**
    * Starts the nodes, and resolves when they serve and have elected a leader.
    * @throws TypeError or RangeError for a wrong option or flag.
-   * @throws QuorateError if a node cannot start, `unavailable` after the timeout, or `cancelled`. All nodes are stopped then.
+   * @throws QuorateError if a node cannot start, `unavailable` after the timeout, or `cancelled`. All nodes are stopped
+   *   then.
    * @example
    * await using cluster = await Cluster.start({ nodes: 3 });
    */
@@ -150,7 +151,8 @@ export class Cluster {
   }
 
   /**
-   * Returns a client for keys and locks that can use all nodes. It takes the options of `connect`, and is closed with the cluster.
+   * Returns a client for keys and locks that can use all nodes. It takes the options of `connect`, and is closed with
+   * the cluster.
    * @example
    * await cluster.connect().put("a", "1");
    */
@@ -165,7 +167,8 @@ export class Cluster {
   /**
    * Waits until a service has a leader that runs and is connected to a majority, and returns that node's name.
    * @param service - Default: the first service with a replicated log.
-   * @throws QuorateError `unavailable` if there is no such leader within `timeoutMs` (default 30 s), `cancelled` or `closed`.
+   * @throws QuorateError `unavailable` if there is no such leader within `timeoutMs` (default 30 s), `cancelled` or
+   *   `closed`.
    * @example
    * const name = await cluster.leader();
    */
@@ -224,8 +227,8 @@ export class Cluster {
   }
 
   /**
-   * Partitions the network until {@link heal}: the named nodes reach each other, but no other node. Clients still reach all
-   * nodes. Each call makes another side of the partition.
+   * Partitions the network until {@link heal}: the named nodes reach each other, but no other node. Clients still reach
+   * all nodes. Each call makes another side of the partition.
    * @throws RangeError for an unknown node.
    * @example
    * await cluster.cut("n1", "n2");
@@ -237,16 +240,17 @@ export class Cluster {
     const names = (options === undefined ? args : args.slice(0, -1)) as readonly string[];
     return this.act(options, async () => {
       for (const { name } of names.map((each) => this.node(each))) this.sides.set(name, names);
-      // Both sides drop messages across the partition, so it holds even when a node restarts and forgets it. Paused nodes
-      // are skipped, because they receive nothing anyway.
+      // Both sides drop messages across the partition, so it holds even when a node restarts and forgets it. Paused
+      // nodes are skipped, because they receive nothing anyway.
       const awake = this.nodes.filter((name) => this.isAwake(name));
       await Promise.all(awake.map((name) => this.separate(name)));
     });
   }
 
   /**
-   * Cuts a client off from all nodes until {@link heal}, as if the network of its instance had failed. Its connections break,
-   * and new ones fail. It cannot release its locks or renew them, so they pass to other clients after their `ttlMs`.
+   * Cuts a client off from all nodes until {@link heal}, as if the network of its instance had failed. Its connections
+   * break, and new ones fail. It cannot release its locks or renew them, so they pass to other clients after their
+   * `ttlMs`.
    * @param client - A client from this cluster's {@link connect}.
    * @throws TypeError for any other client.
    * @example
@@ -301,8 +305,8 @@ export class Cluster {
   }
 
   /**
-   * Closes the clients from {@link connect}, which have `timeoutMs` to finish their work. Then it stops all nodes and deletes
-   * their data.
+   * Closes the clients from {@link connect}, which have `timeoutMs` to finish their work. Then it stops all nodes and
+   * deletes their data.
    * @throws QuorateError `storage` if the data cannot be deleted.
    * @example
    * await cluster.close();

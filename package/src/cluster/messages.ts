@@ -13,7 +13,10 @@ export interface NodePlan {
   readonly addresses: Addresses;
 }
 
-/** The class or the code of a node's error. It is sent separately, because an error loses both on its way to another thread. */
+/**
+ * The class or the code of a node's error. It is sent separately, because an error loses both on its way to another
+ * thread.
+ */
 export type Failure = "TypeError" | "RangeError" | QuorateErrorCode;
 
 export type ToNode =

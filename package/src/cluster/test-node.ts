@@ -56,7 +56,10 @@ export class TestNode {
     return this.worker !== undefined;
   }
 
-  /** For a validator of a chain, the `host:port` under which the others list it. It is known before the node has started. */
+  /**
+   * For a validator of a chain, the `host:port` under which the others list it. It is known before the node has
+   * started.
+   */
   get chainAddress(): string | undefined {
     const port = this.options.flags["ethereumPeerPort"];
     return typeof port === "string" ? `127.0.0.1:${port}` : undefined;
@@ -138,9 +141,9 @@ export class TestNode {
   }
 
   /**
-   * Keeps Linux from giving a stopped node's ports to other tests that ask for any free port, because the restart would then fail.
-   * A socket connects to itself on each port and closes, which leaves the port in the TCP state TIME_WAIT for a minute. Connections to
-   * it are still refused, and a server that names the port can still listen on it.
+   * Keeps Linux from giving a stopped node's ports to other tests that ask for any free port, because the restart would
+   * then fail. A socket connects to itself on each port and closes, which leaves the port in the TCP state TIME_WAIT
+   * for a minute. Connections to it are still refused, and a server that names the port can still listen on it.
    */
   async reservePorts(): Promise<void> {
     if (process.platform !== "linux") return;

@@ -40,7 +40,8 @@ export async function openIndexedDbLog(name: string): Promise<UpdateLog> {
       const isWrite = updates.length > 0;
       const range = browser.IDBKeyRange.lowerBound(afterKey, true);
       const transaction = transact(database, UPDATES, isWrite ? "readwrite" : "readonly", (store) => [
-        // Read first. If a read follows a write that exceeds the quota, Chromium reports an error that hides this cause.
+        // Read first. If a read follows a write that exceeds the quota, Chromium reports an error that hides this
+        // cause.
         store.getAll<Uint8Array>(range),
         store.getAllKeys(range),
         ...updates.map((update) => store.add(update)),
@@ -64,7 +65,8 @@ export async function openIndexedDbLog(name: string): Promise<UpdateLog> {
     listen(onAppend, onLost) {
       reportLoss = onLost;
       tabs.addEventListener("message", onAppend);
-      // The first event means that a page deletes the database, and the second that the user has cleared the site's data.
+      // The first event means that a page deletes the database, and the second that the user has cleared the site's
+      // data.
       database.addEventListener("versionchange", onLost);
       database.addEventListener("close", onLost);
     },
@@ -77,7 +79,9 @@ export async function openIndexedDbLog(name: string): Promise<UpdateLog> {
   };
 }
 
-/** Takes the first actor that no tab is using, or else a new one. So there are only as many actors as simultaneous tabs. */
+/**
+ * Takes the first actor that no tab is using, or else a new one. So there are only as many actors as simultaneous tabs.
+ */
 async function takeActor(database: Database): Promise<HeldActor> {
   for (;;) {
     const [actors] = await transact(database, ACTORS, "readonly", (store) => [store.getAll<string>()]);

@@ -2,7 +2,8 @@
  * Keeps one tab's replica in step with the log that all tabs share. It works in rounds, one at a time. A round merges
  * what other tabs have appended, and appends this tab's unsaved updates. These two rules keep the log complete:
  *
- * - Updates are appended in their order, and none is left out after a failure. So each one follows those that it builds on.
+ * - Updates are appended in their order, and none is left out after a failure. So each one follows those that it builds
+ *   on.
  * - A compaction replaces only updates that this tab has merged, by a state whose changes are all in the log. So it
  *   loses nothing, even if other tabs append or compact at the same time.
  */

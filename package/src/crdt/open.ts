@@ -9,7 +9,9 @@ import { openIndexedDbLog } from "./indexed-db-log.ts";
 import type { Compaction } from "./log-writer.ts";
 import { type Settings, StoredReplica } from "./stored-replica.ts";
 
-/** The options of `openStoredReplica`. `signal` and `timeoutMs` limit only the opening, which has no timeout by default. */
+/**
+ * The options of `openStoredReplica`. `signal` and `timeoutMs` limit only the opening, which has no timeout by default.
+ */
 export interface StoredReplicaOptions extends CallOptions {
   /**
    * Called if the replica can never be saved again, for example because the user has cleared the site's data. It then
@@ -25,13 +27,13 @@ const COMPACTION: Compaction = { bytes: 65_536, updates: 1000 };
 const RETRY_MS = 1000;
 
 /**
- * Opens a replica that is saved in IndexedDB, and creates it if needed. Any number of tabs and workers may open the same
- * one, and they see each other's edits, also offline. It chooses its actor itself.
+ * Opens a replica that is saved in IndexedDB, and creates it if needed. Any number of tabs and workers may open the
+ * same one, and they see each other's edits, also offline. It chooses its actor itself.
  *
  * @param type - The schema. It may have more or fewer fields than the one with which the data was saved.
  * @param name - Names the replica within the site. Its database is `quorate-crdt/NAME`.
- * @throws QuorateError `storage` if IndexedDB fails, `cancelled` or `unavailable`; CrdtError `wrongType` if a saved field
- *   has another type; and TypeError outside a browser, or on a page that has neither HTTPS nor localhost.
+ * @throws QuorateError `storage` if IndexedDB fails, `cancelled` or `unavailable`; CrdtError `wrongType` if a saved
+ *   field has another type; and TypeError outside a browser, or on a page that has neither HTTPS nor localhost.
  * @example
  * const replica = await openStoredReplica(map({ visits: counter }), "statistics");
  * replica.mutate(({ visits }) => visits.increment());

@@ -1,4 +1,7 @@
-/** Checks that replicas and documents read the bytes that an earlier release has saved or sent, and still write the same ones. */
+/**
+ * Checks that replicas and documents read the bytes that an earlier release has saved or sent, and still write the same
+ * ones.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

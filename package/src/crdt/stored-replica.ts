@@ -2,7 +2,8 @@
  * A replica that saves itself in a log, which it shares with the browser's other tabs (see `log-writer.ts`).
  *
  * A tab takes over the actor of an earlier one, so that visits do not add actors. That is safe only if no edit leaves
- * the tab before it is durable (crdt-U2). So this class hides its `Replica`, and its `sync` and `encode` wait for the log.
+ * the tab before it is durable (crdt-U2). So this class hides its `Replica`, and its `sync` and `encode` wait for the
+ * log.
  */
 
 import {
@@ -43,7 +44,9 @@ export class StoredReplica<Value, Handle> {
   private lastRound: Promise<void> = Promise.resolve();
   /** The round that has not begun yet. All changes until it begins share it. */
   private nextRound: Promise<void> | undefined = undefined;
-  /** The calls that send the connections' messages. Each waits for the success of a round that began after it was added. */
+  /**
+   * The calls that send the connections' messages. Each waits for the success of a round that began after it was added.
+   */
   private readonly outbox: (() => void)[] = [];
   private isFirstRound = true;
   /** Whether the last round failed. Only the first of several failures is logged. */
@@ -174,8 +177,8 @@ export class StoredReplica<Value, Handle> {
   /**
    * Resolves when all changes so far are on disk, and the replica has all that other tabs had saved before this call.
    * There is no timeout by default.
-   * @throws QuorateError `storage` if the browser refuses the write, as on a full disk. The changes then stay in memory,
-   *   and are tried again each second. The other codes are `closed`, `cancelled` and `unavailable`.
+   * @throws QuorateError `storage` if the browser refuses the write, as on a full disk. The changes then stay in
+   *   memory, and are tried again each second. The other codes are `closed`, `cancelled` and `unavailable`.
    * @example
    * await replica.saved();
    */

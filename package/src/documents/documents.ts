@@ -40,8 +40,8 @@ const RETRY_MS = 100;
 const NAME_UNITS = 500;
 
 /**
- * Serves shared documents from your application's HTTP server. Each call that waits takes `signal` and `timeoutMs`, whose
- * default is the `timeoutMs` option of `start`.
+ * Serves shared documents from your application's HTTP server. Each call that waits takes `signal` and `timeoutMs`,
+ * whose default is the `timeoutMs` option of `start`.
  */
 export class Documents {
   private host!: Host;
@@ -53,12 +53,14 @@ export class Documents {
   private hasStopped = false;
 
   /**
-   * Starts to serve documents, whose log is in a `database` or in a `dataDir`. With a `dataDir` but no `members`, the node is a
-   * cluster of one.
-   * @throws TypeError or RangeError that names a wrong option. It is also a TypeError if this process lacks a `load` or `change`
-   *   hook that the log is used with, or has an additional one. The message says how to add or retire a hook on purpose.
-   * @throws QuorateError `address` if a port is in use, `storage` if the data directory is in use or damaged, `refused` if the
-   *   cluster or the database does not accept this node, `unavailable` if the database cannot be reached for 20 s, or `cancelled`.
+   * Starts to serve documents, whose log is in a `database` or in a `dataDir`. With a `dataDir` but no `members`, the
+   * node is a cluster of one.
+   * @throws TypeError or RangeError that names a wrong option. It is also a TypeError if this process lacks a `load` or
+   *   `change` hook that the log is used with, or has an additional one. The message says how to add or retire a hook
+   *   on purpose.
+   * @throws QuorateError `address` if a port is in use, `storage` if the data directory is in use or damaged, `refused`
+   *   if the cluster or the database does not accept this node, `unavailable` if the database cannot be reached for 20
+   *   s, or `cancelled`.
    * @example
    * const documents = await Documents.start({ database: process.env.DATABASE_URL, authenticate });
    */
@@ -168,9 +170,11 @@ export class Documents {
   }
 
   /**
-   * Saves a document's current content as a new, labelled version. It stays until you remove it, or delete the document.
-   * @throws QuorateError `unavailable` if this node cannot reach the log. If its `outcome` is `unknown`, the version may
-   *   have been kept, or may still be kept later. `refused` if there is no such document, or it has 100 labelled versions.
+   * Saves a document's current content as a new, labelled version. It stays until you remove it, or delete the
+   * document.
+   * @throws QuorateError `unavailable` if this node cannot reach the log. If its `outcome` is `unknown`, the version
+   *   may have been kept, or may still be kept later. `refused` if there is no such document, or it has 100 labelled
+   *   versions.
    * @example
    * await documents.keep("notes", "First draft");
    */
@@ -180,11 +184,11 @@ export class Documents {
   }
 
   /**
-   * Restores a document to the content of an earlier version. Clients receive the change as an ordinary edit. It resolves
-   * when the `change` hook has stored that edit.
+   * Restores a document to the content of an earlier version. Clients receive the change as an ordinary edit. It
+   * resolves when the `change` hook has stored that edit.
    * @param timeMs - Identifies the version: its `timeMs` in `versions`.
-   * @throws QuorateError `unavailable` if this node cannot reach the log. If its `outcome` is `unknown`, the version may
-   *   have been restored, or may still be restored later. `refused` if there is no such version.
+   * @throws QuorateError `unavailable` if this node cannot reach the log. If its `outcome` is `unknown`, the version
+   *   may have been restored, or may still be restored later. `refused` if there is no such version.
    * @example
    * const [first] = await documents.content().versions("notes");
    * await documents.restore("notes", first.timeMs);
@@ -197,8 +201,9 @@ export class Documents {
   /**
    * Removes a version, with the content that only this version still has. If there is no such version, it does nothing.
    * @param timeMs - Identifies the version: its `timeMs` in `versions`.
-   * @throws QuorateError `unavailable` if this node cannot reach the log. If its `outcome` is `unknown`, the version may
-   *   have been removed, or may still be removed later. It is safe to call again. `refused` if there is no such document.
+   * @throws QuorateError `unavailable` if this node cannot reach the log. If its `outcome` is `unknown`, the version
+   *   may have been removed, or may still be removed later. It is safe to call again. `refused` if there is no such
+   *   document.
    * @example
    * const [oldest] = await documents.content().versions("notes");
    * await documents.removeVersion("notes", oldest.timeMs);
@@ -210,11 +215,11 @@ export class Documents {
 
   /**
    * Deletes a document with its versions. Its clients are refused with the reason "document-deleted", and it takes no
-   * edits until {@link replace} or `content().write` creates it again. That also holds for a document that had no content yet.
-   * It resolves when the `change` hook has stored the deletion.
+   * edits until {@link replace} or `content().write` creates it again. That also holds for a document that had no
+   * content yet. It resolves when the `change` hook has stored the deletion.
    * @throws QuorateError `unavailable` if this node cannot reach the log, or the `change` hook fails or is late. If its
-   *   `outcome` is `unknown`, the document may have been deleted, or may still be deleted later. It is safe to call again.
-   *   `refused` if the `load` hook fails.
+   *   `outcome` is `unknown`, the document may have been deleted, or may still be deleted later. It is safe to call
+   *   again. `refused` if the `load` hook fails.
    * @example
    * await documents.delete("notes");
    */
@@ -225,14 +230,14 @@ export class Documents {
 
   /**
    * Replaces a document's whole content, for example by a backup or an import, and creates the document if necessary.
-   * Open editors receive the change as an edit. The call resolves when the `change` hook has stored it, so do not write the
-   * row yourself. A client that returns later cannot merge the old content back. Of several replacements at once, exactly
-   * one stays.
-   * @param content - A whole document as a Yjs update, or JSON with the roots by name. Only an update is a backup, because
-   *   JSON does not say which nested values were shared types.
+   * Open editors receive the change as an edit. The call resolves when the `change` hook has stored it, so do not write
+   * the row yourself. A client that returns later cannot merge the old content back. Of several replacements at once,
+   * exactly one stays.
+   * @param content - A whole document as a Yjs update, or JSON with the roots by name. Only an update is a backup,
+   *   because JSON does not say which nested values were shared types.
    * @throws QuorateError `unavailable` if this node cannot reach the log, or the `change` hook fails or is late. If its
-   *   `outcome` is `unknown`, the document may have been replaced, or may still be replaced later. It is safe to call again.
-   *   `refused` if the content is invalid or too large, or if the `load` hook fails.
+   *   `outcome` is `unknown`, the document may have been replaced, or may still be replaced later. It is safe to call
+   *   again. `refused` if the content is invalid or too large, or if the `load` hook fails.
    * @example
    * await documents.replace("notes", await readFile("backups/notes.yjs"));
    */
@@ -327,7 +332,8 @@ export class Documents {
   /**
    * Stops the node. It disconnects the clients, and spends up to `timeoutMs` storing edits in progress and delivering
    * pending changes. The default is 3 s.
-   * @throws QuorateError `storage` if a file cannot be closed. The node stops all the same, and acknowledged writes stay stored.
+   * @throws QuorateError `storage` if a file cannot be closed. The node stops all the same, and acknowledged writes
+   *   stay stored.
    * @example
    * process.on("SIGTERM", () => void documents.close());
    */
@@ -342,14 +348,17 @@ export class Documents {
     return this.close();
   }
 
-  /** Calls are refused only once the node has stopped, because `close` still runs the `change` hook, which may make some. */
+  /**
+   * Calls are refused only once the node has stopped, because `close` still runs the `change` hook, which may make
+   * some.
+   */
   private checkRunning(): void {
     if (this.hasStopped) throw this.host.closedError("never");
   }
 
   /**
-   * Runs `work` within a call's timeout. It first waits until the log can be reached, because a write that has not been sent can be given up
-   * with the outcome `never`.
+   * Runs `work` within a call's timeout. It first waits until the log can be reached, because a write that has not been
+   * sent can be given up with the outcome `never`.
    */
   private call<T>(
     options: LoadingCallOptions = {},
@@ -392,7 +401,8 @@ function checkVersion(name: string, timeMs: number): void {
 function checkTexts(values: Readonly<Record<string, unknown>>): void {
   for (const [what, value] of Object.entries(values)) {
     if (typeof value !== "string" || value === "") throw new TypeError(`the ${what} must be a non-empty string`);
-    // Half of a surrogate pair would become another character in the log, and a long name would not fit into the table's index.
+    // Half of a surrogate pair would become another character in the log, and a long name would not fit into the
+    // table's index.
     if (what !== "label" && (value.length > NAME_UNITS || /\p{Surrogate}/u.test(value))) {
       throw new RangeError(`the ${what} must be valid Unicode of at most ${NAME_UNITS} characters`);
     }

@@ -17,8 +17,9 @@ import { started } from "../open/lifetime.ts";
 export interface DocumentsOptions<Context = unknown>
   extends Hooks<Context>, Omit<NodeOptions, "name" | "services" | "dataDir"> {
   /**
-   * The PostgreSQL database that keeps the documents' log: a `postgres://` address, or a `Pool` of `pg`, whose settings are used for
-   * up to four connections of our own. Any number of instances can share it, and need neither disks nor `members`.
+   * The PostgreSQL database that keeps the documents' log: a `postgres://` address, or a `Pool` of `pg`, whose settings
+   * are used for up to four connections of our own. Any number of instances can share it, and need neither disks nor
+   * `members`.
    */
   readonly database?: string | PostgresPool | undefined;
   /** The directory for this node's replica of the log, on a persistent disk. Use it instead of `database`. */
@@ -54,7 +55,8 @@ export async function startHost(options: DocumentsOptions, { onServer, ...listen
       );
     }
     const node = new Embedded({ ...options, dataDir, name, services: ["documents"] });
-    // A member with a new disk has no list of allowed hooks yet, so the members also compare their hooks with each other.
+    // A member with a new disk has no list of allowed hooks yet, so the members also compare their hooks with each
+    // other.
     const compared = [{ name: "the choice of load and change hooks", value: combinationOf(options), isFixed: false }];
     await node.start({ ...listener, compared, ownServices: { documents: prepareWith(options, onServer) } }, { signal });
     return node;

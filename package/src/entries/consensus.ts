@@ -1,6 +1,6 @@
 /**
- * `open`, which replicates your own state machine with Raft, Multi-Paxos or Zab. The protocols themselves are here too, for the
- * simulator, together with single-decree Paxos.
+ * `open`, which replicates your own state machine with Raft, Multi-Paxos or Zab. The protocols themselves are here too,
+ * for the simulator, together with single-decree Paxos.
  * @module quorate/consensus
  */
 

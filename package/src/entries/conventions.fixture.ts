@@ -1,8 +1,10 @@
 /**
  * Checks docs/reference/conventions.md on every public object: unknown options, `signal` and `timeoutMs`, the two kinds
- * of error, `close`, and how the application's functions are called. `exports.test.ts` fails if a public call is missing from the tables below.
+ * of error, `close`, and how the application's functions are called. `exports.test.ts` fails if a public call is
+ * missing from the tables below.
  *
- * This file imports only the package and Node, so that it can also run in a folder where the packed package is installed.
+ * This file imports only the package and Node, so that it can also run in a folder where the packed package is
+ * installed.
  */
 
 import assert from "node:assert/strict";
@@ -71,7 +73,9 @@ interface Row<T> {
   readonly calls?: Calls<T>;
   /** Makes all `calls` wait for ever. By default, the cluster is paused for that. */
   readonly stall?: (object: T) => unknown;
-  /** Calls that take the same options, but that this test cannot make wait. Only their checks of the options are tested. */
+  /**
+   * Calls that take the same options, but that this test cannot make wait. Only their checks of the options are tested.
+   */
   readonly promptCalls?: Calls<T>;
   /** Whether the object lasts only as long as a function of the application runs, or is closed with its owner. */
   readonly hasNoClose?: true;
@@ -489,7 +493,9 @@ async function checkCallbacks(use: (probes: Probes) => Promise<unknown>): Promis
   assert.deepEqual({ wrong, missing: [...missing] }, { wrong: [], missing: [] });
 }
 
-/** A call with a wrong option or an aborted signal rejects. If it threw directly instead, this function would fail too. */
+/**
+ * A call with a wrong option or an aborted signal rejects. If it threw directly instead, this function would fail too.
+ */
 async function checkOptions(name: string, call: (options: object) => Promise<unknown>): Promise<void> {
   await assert.rejects(call({ bogus: 1 }), { name: "TypeError", message: /^bogus is not an option/ }, name);
   await assert.rejects(call({ timeoutMs: -1 }), RangeError, name);
@@ -498,7 +504,10 @@ async function checkOptions(name: string, call: (options: object) => Promise<unk
   assert.deepEqual([error.outcome, error.cause], ["never", "the reason"], name);
 }
 
-/** A call that gets no answer ends with its own timeout or signal. If it ignored `timeoutMs`, the late signal would cancel it. */
+/**
+ * A call that gets no answer ends with its own timeout or signal. If it ignored `timeoutMs`, the late signal would
+ * cancel it.
+ */
 async function checkWait(name: string, call: (options: object) => Promise<unknown>): Promise<void> {
   const aborted = call({ signal: AbortSignal.timeout(20) });
   await Promise.all([

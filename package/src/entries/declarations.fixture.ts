@@ -9,8 +9,8 @@ import { createRequire } from "node:module";
 import path from "node:path";
 
 /**
- * The entry points without calls to check. Their classes include protocol handlers, which the runtime calls and users do not.
- * `libraries.long.test.ts` checks the examples of their exports instead.
+ * The entry points without calls to check. Their classes include protocol handlers, which the runtime calls and users
+ * do not. `libraries.long.test.ts` checks the examples of their exports instead.
  */
 const LIBRARIES = /^quorate\/(blockchain|clocks|commit|crdt|gossip|lab)$/;
 /**

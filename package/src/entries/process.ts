@@ -1,6 +1,6 @@
 /**
- * Runs a protocol's `Process` on real machines or in a browser: gossip, atomic commit, or a protocol of your own. It also has
- * the test suites for a transport or a storage of your own.
+ * Runs a protocol's `Process` on real machines or in a browser: gossip, atomic commit, or a protocol of your own. It
+ * also has the test suites for a transport or a storage of your own.
  * @module quorate/process
  */
 

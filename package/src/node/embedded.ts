@@ -33,7 +33,10 @@ export class Embedded {
   readonly logger: Log;
   /** The timeout of a call that has none of its own. */
   readonly timeoutMs: number;
-  /** The logger of the server's parts. It passes their lines to `logger`, unless the `logLevel` flag asks for JSON lines. */
+  /**
+   * The logger of the server's parts. It passes their lines to `logger`, unless the `logLevel` flag asks for JSON
+   * lines.
+   */
   private readonly serverLogger: Logger;
   private readonly report: (error: Error) => void;
   private readonly stopping = new AbortController();
@@ -136,8 +139,8 @@ export class Embedded {
   }
 
   /**
-   * Handles a fatal error: stops the node, so that clients go to other nodes, and tells the application. If the start has
-   * failed, `start` reports the error instead.
+   * Handles a fatal error: stops the node, so that clients go to other nodes, and tells the application. If the start
+   * has failed, `start` reports the error instead.
    */
   private async fail(failure: Error): Promise<void> {
     const [start] = await Promise.allSettled([this.starting]);

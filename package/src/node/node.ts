@@ -22,8 +22,8 @@ export interface Replicated<State, Command, Result> {
    * its changes. It is about equally fast on every instance.
    * @throws TypeError if JSON does not preserve the command
    * @throws QuorateError `refused` if `apply` has thrown, which changes nothing; `unavailable` after the timeout;
-   *   `cancelled`; or `closed` if the node stops. If its `outcome` is `"unknown"`, the command may have been applied, or may still be
-   *   applied later.
+   *   `cancelled`; or `closed` if the node stops. If its `outcome` is `"unknown"`, the command may have been applied,
+   *   or may still be applied later.
    * @example
    * const total = await counter.execute(5);
    */
@@ -31,9 +31,8 @@ export interface Replicated<State, Command, Result> {
   /**
    * Returns a copy of the state, which reflects every command whose result is already known. Pass `select` to copy only
    * a part of it.
-   * @throws QuorateError `unavailable` after the timeout, `refused` if the state has a higher version or `migrate` has failed,
-   *   `cancelled` or `closed`.
-   *   Errors of `select` are passed on.
+   * @throws QuorateError `unavailable` after the timeout, `refused` if the state has a higher version or `migrate` has
+   *   failed, `cancelled` or `closed`. Errors of `select` are passed on.
    * @example
    * const total = await counter.read((state) => state.total);
    */
@@ -65,7 +64,8 @@ export class Node {
   private readonly running = new Map<string, Replication>();
 
   /**
-   * @throws TypeError or RangeError that names the wrong option, or QuorateError `storage` if the data directory is unusable
+   * @throws TypeError or RangeError that names the wrong option, or QuorateError `storage` if the data directory is
+   *   unusable
    * @example
    * const node = new Node({ name: "n1", dataDir: "data/n1" });
    */
@@ -108,8 +108,8 @@ export class Node {
         try {
           return await (this.serving(name)?.read(select, options) ?? this.refuse(options));
         } catch (error) {
-          // When the node stops, a read that is still waiting for the leader fails as `unavailable`. Report it as `closed`
-          // instead, like every other call, so that the caller does not retry it here.
+          // When the node stops, a read that is still waiting for the leader fails as `unavailable`. Report it as
+          // `closed` instead, like every other call, so that the caller does not retry it here.
           if (error instanceof QuorateError && error.code === "unavailable") this.node.checkOpen();
           throw error;
         }
@@ -127,11 +127,11 @@ export class Node {
   }
 
   /**
-   * Starts the node, and resolves once it has loaded its data and listens. It does not wait for the other instances, but
-   * `execute` and `read` do. With the `join` flag, the node first waits for `quorate members add`. There is no timeout by
-   * default. If the start fails, the node is closed.
-   * @throws QuorateError `address` if a port is in use, `storage` if the data directory is in use or damaged, `refused` if the
-   *   cluster does not accept this node, `unavailable` after the timeout, `cancelled` or `closed`.
+   * Starts the node, and resolves once it has loaded its data and listens. It does not wait for the other instances,
+   * but `execute` and `read` do. With the `join` flag, the node first waits for `quorate members add`. There is no
+   * timeout by default. If the start fails, the node is closed.
+   * @throws QuorateError `address` if a port is in use, `storage` if the data directory is in use or damaged, `refused`
+   *   if the cluster does not accept this node, `unavailable` after the timeout, `cancelled` or `closed`.
    * @example
    * await node.start();
    */
@@ -166,7 +166,8 @@ export class Node {
   }
 
   /**
-   * Returns a client that is connected to this node, for keys, locks and leader election. It takes the options of `connect`.
+   * Returns a client that is connected to this node, for keys, locks and leader election. It takes the options of
+   * `connect`.
    * @example
    * await using q = node.connect();
    * await q.put("greeting", "hello");
@@ -177,9 +178,10 @@ export class Node {
   }
 
   /**
-   * Lets the waiting calls finish, hands over the leadership, and stops the node. It waits for at most `timeoutMs` (default
-   * 1000). Calls that are still waiting then reject as `closed`.
-   * @throws QuorateError `storage` if a file cannot be closed. The node stops all the same, and acknowledged writes stay stored.
+   * Lets the waiting calls finish, hands over the leadership, and stops the node. It waits for at most `timeoutMs`
+   * (default 1000). Calls that are still waiting then reject as `closed`.
+   * @throws QuorateError `storage` if a file cannot be closed. The node stops all the same, and acknowledged writes
+   *   stay stored.
    * @example
    * process.on("SIGTERM", () => void node.close());
    */

@@ -1,8 +1,9 @@
 /**
  * The options of a node inside a program, and their translation into the settings of a server.
  *
- * The options that describe the member apply to the peer port alone, as they do for `open`. The node's ports for clients
- * listen on loopback unless `flags` say otherwise, so that forming a cluster never opens the data to the network.
+ * The options that describe the member apply to the peer port alone, as they do for `open`. The node's ports for
+ * clients listen on loopback unless `flags` say otherwise, so that forming a cluster never opens the data to the
+ * network.
  */
 
 import { checkTimeout } from "@quorate/calls";
@@ -16,8 +17,8 @@ export interface NodeOptions extends MemberOptions {
   /** The directory for this node's data. It belongs to this node alone, and is created if it does not exist. */
   readonly dataDir: string;
   /**
-   * The names and addresses of the instances, this one included: `{ n1: "10.0.0.1:7501", … }`. They found the cluster when all
-   * of them run for the first time, and need the same list for that. By default, this node runs alone.
+   * The names and addresses of the instances, this one included: `{ n1: "10.0.0.1:7501", … }`. They found the cluster
+   * when all of them run for the first time, and need the same list for that. By default, this node runs alone.
    */
   readonly members?: Readonly<Record<string, string>> | undefined;
   /** How long a call waits for its result, in milliseconds. Default 10,000. */
@@ -25,13 +26,14 @@ export interface NodeOptions extends MemberOptions {
   /** Services for clients, as in `quorate serve --services`. Default `etcd`, which `Node.connect` uses. */
   readonly services?: readonly string[] | undefined;
   /**
-   * Further flags of `quorate serve` in camel case, such as `{ httpPort: 7500 }`. `host` and `portBase` apply to the ports for
-   * clients, which by default are free ports on loopback. A flag that an option has already decided is an error.
+   * Further flags of `quorate serve` in camel case, such as `{ httpPort: 7500 }`. `host` and `portBase` apply to the
+   * ports for clients, which by default are free ports on loopback. A flag that an option has already decided is an
+   * error.
    */
   readonly flags?: Readonly<Record<string, unknown>> | undefined;
   /**
-   * Called if the node has stopped by itself, for example because its disk has failed. Your program goes on, so exit here if it
-   * is useless without the node. The error also goes to the `logger`, and is never thrown.
+   * Called if the node has stopped by itself, for example because its disk has failed. Your program goes on, so exit
+   * here if it is useless without the node. The error also goes to the `logger`, and is never thrown.
    */
   readonly onFatal?: ((error: Error) => void) | undefined;
 }
@@ -56,7 +58,8 @@ const PEER_FILES = ["peerCertFile", "peerKeyFile", "peerTrustedCaFile", "peerCrl
 
 /** @throws TypeError for an option that is not among `known`. */
 export function checkNodeOptionNames(options: object, known: Readonly<Record<string, true>>): void {
-  // `cluster` is the name of the server's flag for the members, and is too different from `members` to get a suggestion.
+  // `cluster` is the name of the server's flag for the members, and is too different from `members` to get a
+  // suggestion.
   if (Object.hasOwn(Object(options) as object, "cluster")) {
     throw new TypeError("cluster is not an option: list the instances and their addresses in `members`");
   }
@@ -84,7 +87,8 @@ export function settingsOf(options: NodeOptions): CompleteSettings {
   const hasFiles = PEER_FILES.some((flag) => flag in flags);
   const { listen, tls } = tcpOptions({ ...options, members: addresses, ...(hasFiles && { tls: false }) });
   const cluster = members && Array.from(addresses, (member) => member.join("=")).join(",");
-  // Several instances on one machine may differ only in their loopback addresses, so their other ports use that address too.
+  // Several instances on one machine may differ only in their loopback addresses, so their other ports use that address
+  // too.
   const host = isLoopback(listen.host) ? listen.host : undefined;
   return nodeSettings(
     { flags: { host, ...common, cluster, peerPort: listen.port } },
@@ -123,8 +127,8 @@ function checkedFlags({
 }
 
 /**
- * Returns the peer address of a node that has neither `members` nor `listen`. It stays on loopback even if the ports for
- * clients do not, unless the node is to join other nodes.
+ * Returns the peer address of a node that has neither `members` nor `listen`. It stays on loopback even if the ports
+ * for clients do not, unless the node is to join other nodes.
  */
 function addressAlone({ host, portBase, peerPort, join }: Readonly<Record<string, unknown>>): string {
   const isUsed = typeof host === "string" && (isLoopback(host) || join !== undefined);

@@ -1,4 +1,7 @@
-/** Changes of members and of the leader. The protocols keep each change safe, and this file keeps it from causing an outage. */
+/**
+ * Changes of members and of the leader. The protocols keep each change safe, and this file keeps it from causing an
+ * outage.
+ */
 
 import { type CallOptions, cancelled, LONGEST_TIMER_MS, pause, QuorateError, waitFor } from "@quorate/calls";
 import type { ChangeProblem, MembershipChange } from "@quorate/consensus";

@@ -1,10 +1,11 @@
 /**
  * Connects an application's asynchronous machine to the replica, whose steps must be synchronous (kernel K1).
  *
- * To the replica, the applier is a state machine that merely counts commands: it puts each one into a queue, and its result is
- * the command's position. Reads, digests, snapshots and restores join the same queue, which {@link Jobs} works through outside
- * the replica's steps. So every job sees exactly the commands that were committed before it, and never half of one, and
- * heartbeats go on however long a job takes. When the queue is full, the replica holds further entries back (replica-S23).
+ * To the replica, the applier is a state machine that merely counts commands: it puts each one into a queue, and its
+ * result is the command's position. Reads, digests, snapshots and restores join the same queue, which {@link Jobs}
+ * works through outside the replica's steps. So every job sees exactly the commands that were committed before it, and
+ * never half of one, and heartbeats go on however long a job takes. When the queue is full, the replica holds further
+ * entries back (replica-S23).
  */
 
 import { QuorateError } from "@quorate/calls";
@@ -49,8 +50,9 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   committed = 0;
   private committedVersion = 1;
   /**
-   * A stored state gets a checkpoint at its first start, because its machine may report position 0 although it holds data that
-   * is in no log. Another member's snapshot is followed by a checkpoint too, so that a restart need not restore it again.
+   * A stored state gets a checkpoint at its first start, because its machine may report position 0 although it holds
+   * data that is in no log. Another member's snapshot is followed by a checkpoint too, so that a restart need not
+   * restore it again.
    */
   wantsCheckpoint: boolean;
   snapshotBytes = 0;
@@ -298,8 +300,8 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     const commands = Array.from({ length }, () => decode(commandCodec, reader.next()!));
     await this.untyped.restore(this.chunksOf(reader), position);
     spool.close();
-    // A backup that another program has exported may contain a position of its own. After a restart, the member would skip all
-    // commands up to that position.
+    // A backup that another program has exported may contain a position of its own. After a restart, the member would
+    // skip all commands up to that position.
     const reported = await positionOf(this.machine);
     if (reported > position) {
       throw new Error(

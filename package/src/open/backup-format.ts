@@ -15,7 +15,9 @@ export interface Contents {
   readonly version: number;
   /** How many chunks are commands, which are applied after the snapshot. Only a survivor's backup has any. */
   readonly commands: number;
-  /** The ids of the clusters that a cluster replaces if it is founded on this backup. Only a survivor's backup has any. */
+  /**
+   * The ids of the clusters that a cluster replaces if it is founded on this backup. Only a survivor's backup has any.
+   */
   readonly replaces: readonly string[];
 }
 
@@ -41,7 +43,8 @@ export async function* writeBackup(contents: Contents, pieces: Chunks): AsyncGen
 }
 
 /**
- * Checks a whole backup, and copies its pieces into `spool`. The `checksum` of the result covers all of the backup's bytes.
+ * Checks a whole backup, and copies its pieces into `spool`. The `checksum` of the result covers all of the backup's
+ * bytes.
  * @throws QuorateError `refused` if the backup is damaged, or `cancelled`. An error of the stream is passed on.
  */
 export async function readBackup(

@@ -39,7 +39,9 @@ class Steps {
     return { signal: this.options.signal, timeoutMs: Math.max(1, Math.ceil(this.endMs - performance.now())) };
   }
 
-  /** The options for one request to the cluster. By default it has the member's timeout, so that an outage shows early. */
+  /**
+   * The options for one request to the cluster. By default it has the member's timeout, so that an outage shows early.
+   */
   get short(): CallOptions {
     return this.options.timeoutMs === undefined ? { signal: this.options.signal } : this.long;
   }
@@ -111,9 +113,10 @@ export async function openBackup(
 }
 
 /**
- * Returns a backup of a machine that no replica is running, as a stream of bytes. Use it to found a cluster on data that you
- * already have, with the `restoreFrom` option of `open`. Read the stream once, and do not change the machine meanwhile.
- * The backup has the machine's position, but at least 1, and the new cluster's first command gets the next position.
+ * Returns a backup of a machine that no replica is running, as a stream of bytes. Use it to found a cluster on data
+ * that you already have, with the `restoreFrom` option of `open`. Read the stream once, and do not change the machine
+ * meanwhile. The backup has the machine's position, but at least 1, and the new cluster's first command gets the next
+ * position.
  *
  * @throws TypeError, when the stream is read, if the machine lacks a method. The machine's own errors are passed on.
  * @example
@@ -131,7 +134,8 @@ export async function openBackup(
  */
 export async function* backupOf(machine: SomeMachine): AsyncIterable<Uint8Array> {
   checkMachine(machine);
-  // Position 0 means an empty machine, so existing data counts as position 1, also if its machine has no `position` method.
+  // Position 0 means an empty machine, so existing data counts as position 1, also if its machine has no `position`
+  // method.
   const position = Math.max(await positionOf(machine), 1);
   const contents = { position, version: machine.version ?? 1, commands: 0, replaces: [] };
   yield* writeBackup(

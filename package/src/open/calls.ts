@@ -92,7 +92,8 @@ export class Calls {
   /**
    * @param timeoutMs - The timeout of a call that has none of its own.
    * @param withdraw - Stops repeating a command whose caller has given up.
-   * @param advice - Returns what the error of a call that has timed out tells the user, or undefined for the usual advice.
+   * @param advice - Returns what the error of a call that has timed out tells the user, or undefined for the usual
+   *   advice.
    */
   constructor(
     timeoutMs: number,

@@ -12,12 +12,12 @@ import { invariant } from "@quorate/kernel";
 import { PIECE_BYTES, type Spool, stillOpen } from "./spool.ts";
 
 /**
- * Keeps the bytes in a file that is deleted at once and stays open, so that a crash leaves nothing behind. The calls are
- * synchronous because the replica's steps are. They do not wait for the disk, since the file is never synced.
+ * Keeps the bytes in a file that is deleted at once and stays open, so that a crash leaves nothing behind. The calls
+ * are synchronous because the replica's steps are. They do not wait for the disk, since the file is never synced.
  */
 export function fileSpool(directory: string): Spool {
-  // Each spool needs its own name. On Windows a deleted file can keep its name until it is closed, so a second spool with
-  // the same name could empty the first one.
+  // Each spool needs its own name. On Windows a deleted file can keep its name until it is closed, so a second spool
+  // with the same name could empty the first one.
   const name = path.join(directory, `snapshot-${randomUUID()}.tmp`);
   let file: number | undefined = openSync(name, "w+", 0o600);
   unlinkSync(name);

@@ -35,8 +35,8 @@ export async function loadInitialState(
   }
   const snapshot = new OutgoingSnapshot();
   snapshot.complete({ committed: position + commands, position, version, commands }, spool);
-  // The cluster begins with the version of this code, which may no longer have the rules of an old backup's version. Each
-  // founder writes that version and the engine into its own log, so the founders must agree on both.
+  // The cluster begins with the version of this code, which may no longer have the rules of an old backup's version.
+  // Each founder writes that version and the engine into its own log, so the founders must agree on both.
   const settings = `version ${applier.version} of the machine on ${engine}`;
   return {
     origin: { state: `${position}-${spool.length}-${checksum.toString(16)}`, replaces, settings },

@@ -34,7 +34,10 @@ export type Job =
   | CommandJob
   /** A job that runs alone, such as a snapshot. If it throws or rejects, the machine has failed. */
   | { readonly type: "task"; readonly run: () => unknown }
-  /** A read or a digest. Later jobs wait for it even if its caller has given up, because it may still be using the machine. */
+  /**
+   * A read or a digest. Later jobs wait for it even if its caller has given up, because it may still be using the
+   * machine.
+   */
   | { readonly type: "query"; readonly run: () => Promise<void> | undefined };
 
 export interface Worker {

@@ -11,8 +11,8 @@ export const CALL_MS = 10_000;
 export const CLOSE_MS = 1000;
 
 /**
- * Waits for a member's start. If the start fails or the caller gives up, it closes the member before it rejects, so that
- * another attempt finds the port and the data directory free.
+ * Waits for a member's start. If the start fails or the caller gives up, it closes the member before it rejects, so
+ * that another attempt finds the port and the data directory free.
  */
 export async function started(
   starting: Promise<unknown>,
@@ -26,7 +26,8 @@ export async function started(
   try {
     await waitFor(starting, options, "the member has not started");
   } catch (error) {
-    // A start that is still running may hang in the application's own storage or transport. It is then closed when it ends.
+    // A start that is still running may hang in the application's own storage or transport. It is then closed when it
+    // ends.
     const hasEnded = await atMost(0, settled);
     await atMost(
       hasEnded ? Infinity : CLOSE_MS,

@@ -6,9 +6,9 @@ import { checkWholeNumber } from "@quorate/kernel";
 export type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 /**
- * Your state, and the code that changes it. Every member has its own instance, and applies the same commands in the same order
- * (state machine replication, Schneider 1990). The replica calls one method at a time, and waits for the promise if it returns one.
- * Only `digest` and the functions that you pass to `read` may run side by side.
+ * Your state, and the code that changes it. Every member has its own instance, and applies the same commands in the
+ * same order (state machine replication, Schneider 1990). The replica calls one method at a time, and waits for the
+ * promise if it returns one. Only `digest` and the functions that you pass to `read` may run side by side.
  *
  * @example
  * const counter = {
@@ -20,19 +20,20 @@ export type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
  */
 export interface Machine<Command, Result> {
   /**
-   * Applies a committed command, and returns the result for its caller. It must be deterministic: put times and random numbers
-   * into the command. `position` counts the commands of the cluster, from 1 and without gaps. `version` says which of your
-   * rules hold for this command: see {@link version}.
+   * Applies a committed command, and returns the result for its caller. It must be deterministic: put times and random
+   * numbers into the command. `position` counts the commands of the cluster, from 1 and without gaps. `version` says
+   * which of your rules hold for this command: see {@link version}.
    *
-   * To reject a command, throw a {@link Refusal} and leave the state unchanged. Any other error stops this member, because it
-   * may not have happened on the others (a full disk, for example). The command is applied again after the restart.
+   * To reject a command, throw a {@link Refusal} and leave the state unchanged. Any other error stops this member,
+   * because it may not have happened on the others (a full disk, for example). The command is applied again after the
+   * restart.
    */
   apply(command: Command, position: number, version: number): Result | Promise<Result>;
 
   /**
-   * Returns the whole state as a stream, which may be larger than memory. The replica uses snapshots to shorten its log and to
-   * bring other members up to date. It copies the stream to a temporary file at full speed, and applies no command until the
-   * stream has ended, unless you set {@link hasIsolatedSnapshots}. An error stops this member.
+   * Returns the whole state as a stream, which may be larger than memory. The replica uses snapshots to shorten its log
+   * and to bring other members up to date. It copies the stream to a temporary file at full speed, and applies no
+   * command until the stream has ended, unless you set {@link hasIsolatedSnapshots}. An error stops this member.
    */
   snapshot(): Chunks | Promise<Chunks>;
 
@@ -44,13 +45,14 @@ export interface Machine<Command, Result> {
   restore(chunks: AsyncIterable<Uint8Array>, position: number): void | Promise<void>;
 
   /**
-   * For a machine that keeps its state on disk: the position of the last command in that state, or 0. The replica asks once, at
-   * its start, and continues after that command. Store the position in the same transaction as the changes of `apply` and of
-   * `restore`, and you never get a command twice. Without this method, the machine must be empty at the start.
+   * For a machine that keeps its state on disk: the position of the last command in that state, or 0. The replica asks
+   * once, at its start, and continues after that command. Store the position in the same transaction as the changes of
+   * `apply` and of `restore`, and you never get a command twice. Without this method, the machine must be empty at the
+   * start.
    *
-   * The position counts only beside the log that it came from. A member with an empty log replaces its state by another member's
-   * snapshot, and does not help to found a cluster unless its position is 0. Return 0 only for an empty state. For data
-   * from before the first command, return 1, and found the cluster on a `backupOf` that data.
+   * The position counts only beside the log that it came from. A member with an empty log replaces its state by another
+   * member's snapshot, and does not help to found a cluster unless its position is 0. Return 0 only for an empty state.
+   * For data from before the first command, return 1, and found the cluster on a `backupOf` that data.
    *
    * @example
    * const position = () => db.prepare("SELECT position FROM applied").get().position;
@@ -59,9 +61,10 @@ export interface Machine<Command, Result> {
   position?(): number | Promise<number>;
 
   /**
-   * Returns a checksum of the state, which the members compare. A member that differs from the majority stops serving, and
-   * restores another member's snapshot. The replica calls this about once a second, and commands wait for it, so keep a running
-   * checksum if the state is large. If a release computes it differently, let that depend on `version`, as in `apply`.
+   * Returns a checksum of the state, which the members compare. A member that differs from the majority stops serving,
+   * and restores another member's snapshot. The replica calls this about once a second, and commands wait for it, so
+   * keep a running checksum if the state is large. If a release computes it differently, let that depend on `version`,
+   * as in `apply`.
    *
    * @example
    * const machine = { apply, snapshot, restore, digest: () => JSON.stringify(balances) };
@@ -69,9 +72,10 @@ export interface Machine<Command, Result> {
   digest?(version: number): number | string | Promise<number | string>;
 
   /**
-   * The latest version of the rules that this code has, a whole number. Default 1. Raise it when a release changes what a command
-   * does. Once all members run that release, the cluster switches at one position, and passes the new number to `apply` from
-   * there on. Earlier commands keep their version when they are replayed, and a member with older code stops.
+   * The latest version of the rules that this code has, a whole number. Default 1. Raise it when a release changes what
+   * a command does. Once all members run that release, the cluster switches at one position, and passes the new number
+   * to `apply` from there on. Earlier commands keep their version when they are replayed, and a member with older code
+   * stops.
    *
    * @example
    * const apply = (amount, position, version) => amount - (version >= 2 ? 5 : 3);
@@ -86,7 +90,10 @@ export interface Machine<Command, Result> {
    */
   readonly hasIsolatedSnapshots?: boolean;
 
-  /** Turns commands into bytes and back. By default they are JSON. Results need no codec, because they never leave their member. */
+  /**
+   * Turns commands into bytes and back. By default they are JSON. Results need no codec, because they never leave their
+   * member.
+   */
   readonly codec?: CommandCodec<Command>;
 }
 
@@ -110,8 +117,8 @@ export type CommandOf<M extends SomeMachine> = Parameters<M["apply"]>[0];
 export type ResultOf<M extends SomeMachine> = Awaited<ReturnType<M["apply"]>>;
 
 /**
- * Throw this from `apply` to reject a command that every member will reject alike. `execute` then rejects with the same error,
- * and the member goes on with the next command.
+ * Throw this from `apply` to reject a command that every member will reject alike. `execute` then rejects with the same
+ * error, and the member goes on with the next command.
  *
  * @example
  * const withdraw = (balance, amount) => {
@@ -144,7 +151,10 @@ export function checkMachine(machine: SomeMachine | undefined): void {
   }
 }
 
-/** Resolves to the position of a machine's stored state, or to 0 if it stores none. @throws TypeError for an invalid position. */
+/**
+ * Resolves to the position of a machine's stored state, or to 0 if it stores none. @throws TypeError for an invalid
+ * position.
+ */
 export async function positionOf(machine: SomeMachine): Promise<number> {
   const position = machine.position === undefined ? 0 : await machine.position();
   if (Number.isSafeInteger(position) && position >= 0) return position;
@@ -165,7 +175,10 @@ export function checkedSnapshot(chunks: Chunks): Chunks {
   return chunks;
 }
 
-/** Returns the bytes in a chunk of a machine's snapshot. @throws TypeError if the chunk is something else, such as a string. */
+/**
+ * Returns the bytes in a chunk of a machine's snapshot. @throws TypeError if the chunk is something else, such as a
+ * string.
+ */
 export function checkedChunk(chunk: Uint8Array): Uint8Array {
   if (!ArrayBuffer.isView(chunk)) throw new TypeError(WRONG_SNAPSHOT);
   return new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength);

@@ -1,4 +1,6 @@
-/** Runs one member of a replicated state machine inside the application. See docs/internals/tours/open-and-replicate.md. */
+/**
+ * Runs one member of a replicated state machine inside the application. See docs/internals/tours/open-and-replicate.md.
+ */
 
 import { checkCall, detached, inCallerContext, QuorateError } from "@quorate/calls";
 import { type EngineName, isEngineName, LEADER_TIMES, logLimits } from "@quorate/consensus";
@@ -27,12 +29,12 @@ export interface OpenOptions<M extends SomeMachine> extends HostOptions {
   /** The consensus protocol: `"raft"` (the default), `"paxos"` or `"zab"`. It must be the same on all members. */
   readonly protocol?: EngineName | undefined;
   /**
-   * Founds a new cluster on a backup, which comes from `replica.backup` or `backupOf`. The function returns the backup's bytes,
-   * in chunks of any size. Give all founders the same backup, `protocol` and `machine.version`, or they found nothing. The
-   * cluster serves no call before it has that state.
+   * Founds a new cluster on a backup, which comes from `replica.backup` or `backupOf`. The function returns the
+   * backup's bytes, in chunks of any size. Give all founders the same backup, `protocol` and `machine.version`, or they
+   * found nothing. The cluster serves no call before it has that state.
    *
-   * Only a member with an empty log calls the function, and its machine must be empty too. Leave the option out once each
-   * founder has served a read, because members that join or rejoin get their state from the others.
+   * Only a member with an empty log calls the function, and its machine must be empty too. Leave the option out once
+   * each founder has served a read, because members that join or rejoin get their state from the others.
    *
    * @example
    * const restoreFrom = () => createReadStream("seats.backup");
@@ -42,23 +44,23 @@ export interface OpenOptions<M extends SomeMachine> extends HostOptions {
   /** Cancels `open` if it aborts before the member has started. Afterwards it has no effect. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * How long a call waits for its result, in milliseconds. Default 10,000. It does not limit `open` itself, because a large
-   * state may take long to load.
+   * How long a call waits for its result, in milliseconds. Default 10,000. It does not limit `open` itself, because a
+   * large state may take long to load.
    */
   readonly timeoutMs?: number | undefined;
   /**
-   * How long followers wait for a silent leader before they elect another, in milliseconds. Default 500. Raise it if the
-   * network is slow or your program blocks its event loop for long. The leader sends five heartbeats in this time.
+   * How long followers wait for a silent leader before they elect another, in milliseconds. Default 500. Raise it if
+   * the network is slow or your program blocks its event loop for long. The leader sends five heartbeats in this time.
    */
   readonly electionMs?: number | undefined;
   /**
-   * A snapshot replaces the log when the log has reached both this size in bytes and the size of the last snapshot. Default
-   * 64 MiB. A lower value makes restarts faster, and snapshots more frequent.
+   * A snapshot replaces the log when the log has reached both this size in bytes and the size of the last snapshot.
+   * Default 64 MiB. A lower value makes restarts faster, and snapshots more frequent.
    */
   readonly checkpointBytes?: number | undefined;
   /**
-   * Called if this member has stopped by itself: its machine or its disk has failed, or it was removed from the cluster. All
-   * further calls reject as `closed`. The error also goes to the `logger`, and is never thrown.
+   * Called if this member has stopped by itself: its machine or its disk has failed, or it was removed from the
+   * cluster. All further calls reject as `closed`. The error also goes to the `logger`, and is never thrown.
    */
   readonly onFatal?: ((error: Error) => void) | undefined;
 }
@@ -80,14 +82,15 @@ const NOT_RESTORED =
   "`restoreFrom` was not read, because this member has a log, and continues with that. Leave the option out, or move the data of all members away to restore a backup";
 
 /**
- * Starts one member of a replicated state machine, with Raft (Ongaro and Ousterhout 2014), Multi-Paxos or Zab. It resolves once
- * the member has read its own disk, and has read and checked the whole backup in `restoreFrom` if it needs that. It does not wait
- * for the other members, but `execute` and `read` do.
+ * Starts one member of a replicated state machine, with Raft (Ongaro and Ousterhout 2014), Multi-Paxos or Zab. It
+ * resolves once the member has read its own disk, and has read and checked the whole backup in `restoreFrom` if it
+ * needs that. It does not wait for the other members, but `execute` and `read` do.
  *
  * @throws TypeError or RangeError that names a wrong option.
- * @throws QuorateError `address` if the port is in use, `storage` if the data directory is in use or damaged, `refused` if the
- *   cluster does not accept this member or a lone member's machine has data without a log, or `cancelled`. With `restoreFrom`, also
- *   `refused` if the backup is damaged or has a later version, or if the machine has data. An error of the stream is passed on.
+ * @throws QuorateError `address` if the port is in use, `storage` if the data directory is in use or damaged, `refused`
+ *   if the cluster does not accept this member or a lone member's machine has data without a log, or `cancelled`. With
+ *   `restoreFrom`, also `refused` if the backup is damaged or has a later version, or if the machine has data. An error
+ *   of the stream is passed on.
  * @throws Error if the machine fails while it restores its state. The machine's own error is the `cause`.
  * @example
  * const lines = [];
@@ -109,11 +112,12 @@ export async function open<M extends SomeMachine>(options: OpenOptions<M>): Prom
   const { machine, protocol = "raft", signal, timeoutMs, electionMs, checkpointBytes, logger = consoleLog } = options;
   const report = fatalReporter(logger, options.onFatal);
   const applier = new Applier(machine, await spoolsIn(options.dataDir));
-  // The machine's position decides whether the snapshot in the log is needed, so it must be known before the log is read.
+  // The machine's position decides whether the snapshot in the log is needed, so it must be known before the log is
+  // read.
   await started(applier.drained(), { signal }, () => applier.jobs.stop());
   const stored = applier.position;
-  // A machine with data founds no cluster, because that data may be the last copy of an earlier one. The host reports no
-  // failure before it starts, and by then `replica` exists.
+  // A machine with data founds no cluster, because that data may be the last copy of an earlier one. The host reports
+  // no failure before it starts, and by then `replica` exists.
   const host = await createHost({ ...options, mayFound: stored === 0 }, (error) => replica.fail(error)).catch(
     (error: unknown) => Promise.reject(publicError(error)),
   );

@@ -1,6 +1,6 @@
 /**
- * Runs `open` under `simulate`, on the portable host. A cluster loses its majority and is recovered from one survivor. An
- * operator then does everything that the API offers, while clients work and the simulator injects its own faults.
+ * Runs `open` under `simulate`, on the portable host. A cluster loses its majority and is recovered from one survivor.
+ * An operator then does everything that the API offers, while clients work and the simulator injects its own faults.
  */
 
 import assert from "node:assert/strict";
@@ -68,7 +68,10 @@ class Scenario {
     this.seen.push(lines);
   }
 
-  /** Loses two members right after an acknowledgement, and founds a new cluster on the survivor's backup while clients call it. */
+  /**
+   * Loses two members right after an acknowledgement, and founds a new cluster on the survivor's backup while clients
+   * call it.
+   */
   async recover(): Promise<void> {
     const existing = await backupWith(this.context, "initial");
     for (const member of this.members) member.settings = { ...member.settings, restoreFrom: () => existing };

@@ -1,6 +1,7 @@
 /**
- * Passes a member's commands and reads to its group, and turns the group's refusals into errors. While the member cannot
- * serve them, for example because it is fetching a snapshot, it keeps them in order until it can or they time out.
+ * Passes a member's commands and reads to its group, and turns the group's refusals into errors. While the member
+ * cannot serve them, for example because it is fetching a snapshot, it keeps them in order until it can or they time
+ * out.
  */
 
 import { type CallOptions, pause, QuorateError } from "@quorate/calls";
@@ -28,8 +29,8 @@ export class Requests {
   private held: { readonly call: Call; readonly bytes: number; readonly send: () => void }[] = [];
   private heldBytes = 0;
   /**
-   * Whether commands wait until the member has caught up. A stored state may first be replaced by a snapshot, which would
-   * lose their results. And in a new cluster, they would be applied with version 1.
+   * Whether commands wait until the member has caught up. A stored state may first be replaced by a snapshot, which
+   * would lose their results. And in a new cluster, they would be applied with version 1.
    */
   private isStarting: boolean;
   /** Whether this member is to become a voter, and is not one yet. */
@@ -91,7 +92,8 @@ export class Requests {
       if (response.type !== "readable") return this.onRejected(call, response);
       if (level === "linearizable") {
         this.applier.onCaughtUp();
-        // A read serves as a health check. If it passed now, an operator might stop the next member, and lose the majority.
+        // A read serves as a health check. If it passed now, an operator might stop the next member, and lose the
+        // majority.
         if (this.isJoining) return this.hold(call, 0, () => this.whenReadable(call, level, onReadable));
       }
       if (call.isWaiting) onReadable();

@@ -113,7 +113,9 @@ test("a founder that has stopped while it stored its backup goes on only with th
   assert.deepEqual(await read({}), lines);
 });
 
-/** Returns the origin that a founder with this backup and this version of the machine compares with those of the others. */
+/**
+ * Returns the origin that a founder with this backup and this version of the machine compares with those of the others.
+ */
 async function originOf(backup: Chunks, version: number = 1) {
   const applier = new Applier(Object.assign(new Journal(), { version }), memorySpool);
   return (await loadInitialState(() => backup, applier, "raft", undefined)).origin;

@@ -38,8 +38,9 @@ const MACHINE_CLOSE_MS = 5000;
 
 export interface ReadOptions extends CallOptions {
   /**
-   * Reads this member's state without asking the leader. That is faster, but may miss the latest commands. After a restart, even
-   * such a read waits until the member has caught up once, so that it never shows an older state than before.
+   * Reads this member's state without asking the leader. That is faster, but may miss the latest commands. After a
+   * restart, even such a read waits until the member has caught up once, so that it never shows an older state than
+   * before.
    */
   readonly stale?: boolean | undefined;
 }
@@ -48,8 +49,9 @@ const READ_OPTIONS: OptionNames<ReadOptions> = { ...CALL_OPTIONS, stale: true };
 
 export interface BackupOptions extends CallOptions {
   /**
-   * Takes the backup without a majority, from this member's state and the rest of its log. Use it only if the other members are
-   * lost for good. The backup lacks the commands that never reached this member, and may have some whose outcome was unknown.
+   * Takes the backup without a majority, from this member's state and the rest of its log. Use it only if the other
+   * members are lost for good. The backup lacks the commands that never reached this member, and may have some whose
+   * outcome was unknown.
    *
    * A cluster that is founded on this backup replaces this one, whose members stop serving when they meet it.
    */
@@ -59,7 +61,10 @@ export interface BackupOptions extends CallOptions {
 const BACKUP_OPTIONS: OptionNames<BackupOptions> = { ...CALL_OPTIONS, survivor: true };
 
 export interface AddMemberOptions extends CallOptions {
-  /** False for a member that has the state and serves calls, but never votes or leads, such as a read replica. Default true. */
+  /**
+   * False for a member that has the state and serves calls, but never votes or leads, such as a read replica. Default
+   * true.
+   */
   readonly isVoter?: boolean | undefined;
 }
 
@@ -73,13 +78,19 @@ const UPDATE_OPTIONS: OptionNames<UpdateMemberOptions> = { ...ADD_OPTIONS, addre
 
 export interface MemberInfo {
   readonly name: string;
-  /** False for a member that does not count towards the majority: one that never votes, or a new one that is still catching up. */
+  /**
+   * False for a member that does not count towards the majority: one that never votes, or a new one that is still
+   * catching up.
+   */
   readonly isVoter: boolean;
 }
 
 /** A member's metrics and health, from what it knows without asking the others. */
 export interface ReplicaStatus {
-  /** Why this member serves no calls, for example because its state differs from the others'. Undefined if it knows no reason. */
+  /**
+   * Why this member serves no calls, for example because its state differs from the others'. Undefined if it knows no
+   * reason.
+   */
   readonly fault: string | undefined;
   /** The version of `apply` that is in force in the cluster: see `Machine.version`. */
   readonly version: number;
@@ -92,8 +103,8 @@ export interface ReplicaStatus {
   /** Size of the last snapshot in bytes, or 0 if there is none. */
   readonly snapshotBytes: number;
   /**
-   * On the leader, the other members: whether each answers, and how many entries of the log it lacks. An entry is a batch of
-   * commands. On any other member, the list is empty.
+   * On the leader, the other members: whether each answers, and how many entries of the log it lacks. An entry is a
+   * batch of commands. On any other member, the list is empty.
    */
   readonly followers: readonly { readonly name: string; readonly isReachable: boolean; readonly lagEntries: number }[];
 }
@@ -119,7 +130,9 @@ export interface ReplicaParts<M extends SomeMachine> {
   readonly timeoutMs?: number | undefined;
   /** Returns the identity of this member's cluster, whose id goes into a survivor's backup. */
   readonly clusterIdentity?: () => ClusterIdentity | undefined;
-  /** Returns why the host does not run the group, for example because the cluster is not founded yet, or "" if it does. */
+  /**
+   * Returns why the host does not run the group, for example because the cluster is not founded yet, or "" if it does.
+   */
   readonly admissionFault?: () => string;
   /** Throws if the transport could not reach a member at this address. */
   readonly checkAddress?: (name: string, address: string | undefined) => void;
@@ -133,9 +146,11 @@ export interface ReplicaParts<M extends SomeMachine> {
 }
 
 /**
- * One member of a replicated state machine. Every method works on every member, because followers forward to the leader.
+ * One member of a replicated state machine. Every method works on every member, because followers forward to the
+ * leader.
  *
- * Each call that waits takes `signal` and `timeoutMs`, whose default is the `timeoutMs` option of `open`. Calls that fail reject with a `QuorateError`. Its `outcome` is `"never"` if the call had no effect, and `"unknown"` if it may
+ * Each call that waits takes `signal` and `timeoutMs`, whose default is the `timeoutMs` option of `open`. Calls that
+ * fail reject with a `QuorateError`. Its `outcome` is `"never"` if the call had no effect, and `"unknown"` if it may
  * have had one or may still have one.
  */
 export class RunningReplica<M extends SomeMachine> {
@@ -203,9 +218,9 @@ export class RunningReplica<M extends SomeMachine> {
    * are applied in the order of the calls.
    * @throws Refusal if `apply` has thrown one.
    * @throws TypeError if JSON does not preserve the command. It was not sent.
-   * @throws QuorateError `unavailable` after the timeout or if too many commands wait, `refused` for a command of more than
-   *   16 MiB, `cancelled` or `closed`. If its `outcome` is `"unknown"`, the command may have been applied, or may still be applied
-   *   later.
+   * @throws QuorateError `unavailable` after the timeout or if too many commands wait, `refused` for a command of more
+   *   than 16 MiB, `cancelled` or `closed`. If its `outcome` is `"unknown"`, the command may have been applied, or may
+   *   still be applied later.
    * @example
    * const total = await replica.execute({ type: "add", amount: 5 });
    */
@@ -221,11 +236,11 @@ export class RunningReplica<M extends SomeMachine> {
   }
 
   /**
-   * Calls `query` with this member's machine, and resolves to its result. The read is linearizable: the machine contains every
-   * command that was acknowledged before the call, on any member. Other reads may run beside it, but no command is applied
-   * until `query` has finished. So it must not wait for another call of this replica, and a long query should stop when its `signal`
-   * aborts, which happens if the call is cancelled or times out. It must not change the state, and should return a copy of anything
-   * mutable.
+   * Calls `query` with this member's machine, and resolves to its result. The read is linearizable: the machine
+   * contains every command that was acknowledged before the call, on any member. Other reads may run beside it, but no
+   * command is applied until `query` has finished. So it must not wait for another call of this replica, and a long
+   * query should stop when its `signal` aborts, which happens if the call is cancelled or times out. It must not change
+   * the state, and should return a copy of anything mutable.
    *
    * @throws QuorateError `unavailable` after the timeout, `cancelled` or `closed`. Errors of `query` are passed on.
    * @example
@@ -278,8 +293,9 @@ export class RunningReplica<M extends SomeMachine> {
   }
 
   /**
-   * Takes a snapshot now, and resolves when it has replaced the log on this member's disk. This member then never applies a command
-   * again that was acknowledged before the call, nor sends one to a new member. The default of `timeoutMs` is an hour, because the state may be large.
+   * Takes a snapshot now, and resolves when it has replaced the log on this member's disk. This member then never
+   * applies a command again that was acknowledged before the call, nor sends one to a new member. The default of
+   * `timeoutMs` is an hour, because the state may be large.
    *
    * @throws QuorateError `unavailable` after the timeout or without a majority, `cancelled` or `closed`.
    * @example
@@ -291,14 +307,14 @@ export class RunningReplica<M extends SomeMachine> {
   }
 
   /**
-   * Takes a snapshot with every command that was acknowledged before the call, and resolves to a stream of bytes for the
-   * `restoreFrom` option of `open`.
+   * Takes a snapshot with every command that was acknowledged before the call, and resolves to a stream of bytes for
+   * the `restoreFrom` option of `open`.
    *
-   * Read the stream once, to its end, because a temporary file holds the snapshot until then. The default of `timeoutMs` is an
-   * hour, and it does not limit the reading.
+   * Read the stream once, to its end, because a temporary file holds the snapshot until then. The default of
+   * `timeoutMs` is an hour, and it does not limit the reading.
    *
-   * @throws QuorateError `unavailable` after the timeout or without a majority, `refused` if a survivor has no state, `cancelled` or
-   *   `closed`.
+   * @throws QuorateError `unavailable` after the timeout or without a majority, `refused` if a survivor has no state,
+   *   `cancelled` or `closed`.
    * @example
    * await writeFile("seats.backup", await replica.backup(), { flush: true });
    */
@@ -314,8 +330,8 @@ export class RunningReplica<M extends SomeMachine> {
   }
 
   /**
-   * Calls `listener` for each such event, until you call the returned function. If a listener throws or rejects, the error is
-   * logged and the replica goes on.
+   * Calls `listener` for each such event, until you call the returned function. If a listener throws or rejects, the
+   * error is logged and the replica goes on.
    *
    * @example
    * const stop = replica.on("applied", ({ command, position }) => console.log(position, command));
@@ -335,8 +351,9 @@ export class RunningReplica<M extends SomeMachine> {
   }
 
   /**
-   * Adds a member, which you open before or after this call, with all members in its `members` option. It receives the state, and becomes a
-   * voter once it has caught up. `address` is its `host:port`, or whatever your own transport needs.
+   * Adds a member, which you open before or after this call, with all members in its `members` option. It receives the
+   * state, and becomes a voter once it has caught up. `address` is its `host:port`, or whatever your own transport
+   * needs.
    *
    * A member that was opened alone cannot add one, because it would found a second cluster if it lost its data. Open it
    * again first, with the new member in `members`.
@@ -358,8 +375,8 @@ export class RunningReplica<M extends SomeMachine> {
    * Changes a member's address, or whether it votes. What you leave out stays as it is.
    *
    * @throws TypeError if the address is malformed, or if there is nothing to change.
-   * @throws QuorateError `refused` with the reason, for example if the voters would have no working majority after the change.
-   *   Otherwise `unavailable` (see its `outcome`), `cancelled` or `closed`.
+   * @throws QuorateError `refused` with the reason, for example if the voters would have no working majority after the
+   *   change. Otherwise `unavailable` (see its `outcome`), `cancelled` or `closed`.
    * @example
    * await replica.updateMember("d", { address: "10.0.0.9:7001" });
    */
@@ -373,10 +390,11 @@ export class RunningReplica<M extends SomeMachine> {
   }
 
   /**
-   * Removes a member for good; it may be the leader, or this member. The removed member stops, and its name cannot be used again.
+   * Removes a member for good; it may be the leader, or this member. The removed member stops, and its name cannot be
+   * used again.
    *
-   * @throws QuorateError `refused` with the reason, for example if the other voters have no working majority without this one.
-   *   Otherwise `unavailable` (see its `outcome`), `cancelled` or `closed`.
+   * @throws QuorateError `refused` with the reason, for example if the other voters have no working majority without
+   *   this one. Otherwise `unavailable` (see its `outcome`), `cancelled` or `closed`.
    * @example
    * await replica.removeMember("c");
    */
@@ -400,12 +418,13 @@ export class RunningReplica<M extends SomeMachine> {
   }
 
   /**
-   * Lets the waiting calls finish, hands over the leadership, and stops this member. That takes at most `timeoutMs` (default
-   * 1000). Calls that are still waiting then reject as `closed`.
+   * Lets the waiting calls finish, hands over the leadership, and stops this member. That takes at most `timeoutMs`
+   * (default 1000). Calls that are still waiting then reject as `closed`.
    *
-   * It also waits for a running method of the machine, so that you can close the machine's database afterwards. If the method hangs,
-   * `close` logs a warning and resolves after 5 seconds, or after your `timeoutMs`.
-   * @throws TypeError or RangeError for a wrong option. An error from closing the transport or the storage is only logged.
+   * It also waits for a running method of the machine, so that you can close the machine's database afterwards. If the
+   * method hangs, `close` logs a warning and resolves after 5 seconds, or after your `timeoutMs`.
+   * @throws TypeError or RangeError for a wrong option. An error from closing the transport or the storage is only
+   *   logged.
    * @example
    * process.on("SIGTERM", () => void replica.close());
    */
@@ -487,7 +506,10 @@ export class RunningReplica<M extends SomeMachine> {
   }
 }
 
-/** Offers a signal that aborts when the call ends. It is created on demand, because most queries are too quick to need one. */
+/**
+ * Offers a signal that aborts when the call ends. It is created on demand, because most queries are too quick to need
+ * one.
+ */
 function lazySignalOf(call: Call): { readonly signal: AbortSignal } {
   return {
     get signal() {

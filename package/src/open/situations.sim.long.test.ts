@@ -95,7 +95,8 @@ scenario("of two removals that are only safe alone, one is refused", async (cont
   const [a, b, c, d] = members as [Member, Member, Member, Member];
   await a.run((replica) => replica.transferLeadership("a"));
   d.stop();
-  // The second request leaves only when the first has been committed, but its readiness check has counted the removed member.
+  // The second request leaves only when the first has been committed, but its readiness check has counted the removed
+  // member.
   const second = a.run(async (replica) => {
     const { group } = replica["parts"];
     const checkReadiness = group.checkReadiness.bind(group);

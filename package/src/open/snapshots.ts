@@ -20,8 +20,9 @@ export interface Header {
   /** The version of `apply` for the last of the `committed` commands. */
   readonly version: number;
   /**
-   * How many commands precede the machine's chunks. They follow `position`, count towards `committed`, and are applied after
-   * the machine has restored its chunks. Only the initial state of a recovered cluster has any: the rest of the survivor's log.
+   * How many commands precede the machine's chunks. They follow `position`, count towards `committed`, and are applied
+   * after the machine has restored its chunks. Only the initial state of a recovered cluster has any: the rest of the
+   * survivor's log.
    */
   readonly commands: number;
 }
@@ -33,7 +34,10 @@ export const headerCodec: Codec<Header> = struct<Header>({
   commands: uint,
 });
 
-/** A command in a snapshot has its own version, because the version may have risen among a survivor's unconfirmed commands. */
+/**
+ * A command in a snapshot has its own version, because the version may have risen among a survivor's unconfirmed
+ * commands.
+ */
 export const commandCodec: Codec<VersionedCommand> = struct<VersionedCommand>({ version: uint, bytes });
 
 /**

@@ -66,7 +66,9 @@ export class Spools {
     };
   }
 
-  /** Frees all spools. Call it only after the replica has stopped, because the replica may be reading one until then. */
+  /**
+   * Frees all spools. Call it only after the replica has stopped, because the replica may be reading one until then.
+   */
   release(): void {
     for (const spool of this.all) spool.close();
   }

@@ -33,7 +33,8 @@ export interface StateChangeEvent<State> {
   /** The changes, in order. Each path refers to the state after the preceding changes. */
   readonly changes: readonly StateChange[];
   /**
-   * Returns a copy of the state as it was right after these changes, or of the part that `select` chooses. It is synchronous.
+   * Returns a copy of the state as it was right after these changes, or of the part that `select` chooses. It is
+   * synchronous.
    * @example
    * seats.on("change", ({ read }) => console.log(read((taken) => taken["12A"])));
    */

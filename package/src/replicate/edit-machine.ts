@@ -2,9 +2,9 @@
  * The replicated state behind `replicate`. Its log holds the edits that commands have made, not the commands (passive
  * replication). So no code of the application runs when the log is read again, and new code cannot alter history.
  *
- * Edits are only right for the state from which they were computed. So each proposal names its parent, the proposal that
- * has produced that state, and the machine rejects it if another one has come in between. The steps of a migration are
- * chained in the same way: see migrator.ts.
+ * Edits are only right for the state from which they were computed. So each proposal names its parent, the proposal
+ * that has produced that state, and the machine rejects it if another one has come in between. The steps of a migration
+ * are chained in the same way: see migrator.ts.
  */
 
 import type { CommandCodec, Machine } from "../open/machine.ts";
@@ -12,7 +12,10 @@ import { applyEdits, type Edit } from "./json/edits.ts";
 import { JsonSink, JsonSource } from "./json/snapshot.ts";
 import { fromJson, toJson } from "./json/stored.ts";
 
-/** The version of the format of log entries and snapshots. It has nothing to do with the version of the application's state. */
+/**
+ * The version of the format of log entries and snapshots. It has nothing to do with the version of the application's
+ * state.
+ */
 const FORMAT = 1;
 
 /**
@@ -68,7 +71,9 @@ interface Migration {
 
 export type MigrationStep =
   | ({ readonly type: "begin" } & Omit<Migration, "pieces">)
-  /** The last piece replaces the state. If all pieces are empty, the state stays as it is, and only its version rises. */
+  /**
+   * The last piece replaces the state. If all pieces are empty, the state stays as it is, and only its version rises.
+   */
   | { readonly type: "piece"; readonly text: string; readonly isLast: boolean }
   | { readonly type: "abort" };
 
@@ -145,8 +150,8 @@ export class EditMachine implements Machine<string, boolean> {
     const { root, receipts, migration } = this.head;
     const isNext = parent === this.head.id;
     if (step.type === "begin") {
-      // A migration may begin after any command, or a busy leader would always come first. But to replace another migration, its
-      // author must have seen that one's last step.
+      // A migration may begin after any command, or a busy leader would always come first. But to replace another
+      // migration, its author must have seen that one's last step.
       if (root.version === 0 || root.version >= step.version || (migration !== undefined && !isNext)) return false;
       const { attempt, from, version, patienceMs } = step;
       this.head = { id, root, receipts, migration: { attempt, from, version, patienceMs, pieces: [] } };

@@ -17,24 +17,24 @@ export interface JsonMachine<State, Command, Result, OldState = unknown> {
   /** The initial state, which must be an object or an array. It is stored together with the first command. */
   readonly initial: State;
   /**
-   * Changes the state and returns the result of a command, synchronously. If it throws, the command is refused and changes
-   * nothing. It usually runs on the leader, whichever instance has called `execute`, and may run again after a failover, so
-   * it must have no other effects. `state` is a proxy that records the changes.
+   * Changes the state and returns the result of a command, synchronously. If it throws, the command is refused and
+   * changes nothing. It usually runs on the leader, whichever instance has called `execute`, and may run again after a
+   * failover, so it must have no other effects. `state` is a proxy that records the changes.
    * @example
    * apply: (state, { amount }) => (state.total += amount)
    */
   readonly apply: (state: State, command: Command) => Result;
   /**
-   * Version of the state's format, starting at 1 (the default). Raise it if older code must not use the state. The first
-   * instance that starts with a higher version migrates the state. From then on, instances with a lower version keep
-   * replicating, but refuse their own commands and reads.
+   * Version of the state's format, starting at 1 (the default). Raise it if older code must not use the state. The
+   * first instance that starts with a higher version migrates the state. From then on, instances with a lower version
+   * keep replicating, but refuse their own commands and reads.
    */
   readonly version?: number | undefined;
   /**
-   * Converts the state from the older version `from` to the current format, synchronously. It receives a copy of the old
-   * state, which it may change, and returns the new one. By default the state stays the same. All commands wait meanwhile.
-   * If it throws, the state keeps its old version, and this instance refuses its calls. It runs again only if its instance
-   * fails or takes very long, but for that reason it must have no other effects.
+   * Converts the state from the older version `from` to the current format, synchronously. It receives a copy of the
+   * old state, which it may change, and returns the new one. By default the state stays the same. All commands wait
+   * meanwhile. If it throws, the state keeps its old version, and this instance refuses its calls. It runs again only
+   * if its instance fails or takes very long, but for that reason it must have no other effects.
    * @example
    * migrate: (state: { sum: number }) => ({ total: state.sum })
    */
@@ -75,7 +75,8 @@ export function isOutdated(root: Root, machine: CheckedMachine): boolean {
 }
 
 /**
- * Runs `migrate` on a copy of an outdated state, and returns the new state as JSON. Returns "" if there is no `migrate`.
+ * Runs `migrate` on a copy of an outdated state, and returns the new state as JSON. Returns "" if there is no
+ * `migrate`.
  * @throws Error if `migrate` throws, or returns something that is no state.
  */
 export function migratedJson(root: Root, { migrate }: CheckedMachine): string {
@@ -83,7 +84,8 @@ export function migratedJson(root: Root, { migrate }: CheckedMachine): string {
 }
 
 /**
- * Returns the application's state, after creating it if there is none yet. `root` must be a proxy that records this change.
+ * Returns the application's state, after creating it if there is none yet. `root` must be a proxy that records this
+ * change.
  * @param failure - Why this instance could not migrate the state.
  * @throws Error if the state has another version than the machine.
  */

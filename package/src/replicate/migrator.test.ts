@@ -104,7 +104,8 @@ test("a migration runs once, although an old instance keeps writing and two new 
   assert.deepEqual([world.migrations, [...world.acknowledged.keys()]], [1, ["first", "before", "after"]]);
 });
 
-// The steps are the announcement and three pieces. The entry that the instance has last proposed may still be committed.
+// The steps are the announcement and three pieces. The entry that the instance has last proposed may still be
+// committed.
 for (const steps of [0, 1, 2, 3]) {
   for (const isLost of [true, false]) {
     const crashed = async (t: TestContext): Promise<World> => {

@@ -1,12 +1,12 @@
 /**
  * Migrates the replicated state when an instance starts with a higher `version`, and makes commands wait meanwhile.
  *
- * The migration is a series of log entries. The first announces it, so that all instances stop proposing commands. Its author
- * then runs `migrate` once, and proposes the new state in pieces. The last piece replaces the old state.
+ * The migration is a series of log entries. The first announces it, so that all instances stop proposing commands. Its
+ * author then runs `migrate` once, and proposes the new state in pieces. The last piece replaces the old state.
  *
- * Safety does not depend on anybody's waiting, because the {@link EditMachine} discards the pieces as soon as it accepts anything
- * else. So if a migration stands still for too long, the others simply go on: one with the new version starts again, and those
- * with the old version run their commands on the state that they know.
+ * Safety does not depend on anybody's waiting, because the {@link EditMachine} discards the pieces as soon as it
+ * accepts anything else. So if a migration stands still for too long, the others simply go on: one with the new version
+ * starts again, and those with the old version run their commands on the state that they know.
  */
 
 import { randomUUID } from "node:crypto";
@@ -18,8 +18,8 @@ import { entryOf, type Head, type MigrationStep } from "./edit-machine.ts";
 import { type CheckedMachine, isOutdated, migratedJson } from "./machine.ts";
 
 /**
- * How long the others wait for a migration's next step before they take its author for dead. It has to cover the call of
- * `migrate`, so an instance asks for twice as long each time that it has to start again.
+ * How long the others wait for a migration's next step before they take its author for dead. It has to cover the call
+ * of `migrate`, so an instance asks for twice as long each time that it has to start again.
  */
 export const PATIENCE_MS = 10_000;
 /** The length of a piece of the new state's JSON text. */
@@ -39,7 +39,9 @@ export interface ProposalLog {
 }
 
 export class Migrator {
-  /** Why `migrate` has failed here. This instance does not try again, because each attempt would make the others wait. */
+  /**
+   * Why `migrate` has failed here. This instance does not try again, because each attempt would make the others wait.
+   */
   failure: string | undefined;
   private readonly machine: CheckedMachine;
   private readonly log: ProposalLog;
@@ -79,8 +81,8 @@ export class Migrator {
       clearTimeout(this.timer);
       this.timer = migration && setTimeout(() => this.stopWaiting(), migration.patienceMs).unref();
     }
-    // If the log names this instance as the author of a migration that it is not running, it has restarted in the middle of
-    // that migration. Nobody is working on it, so start again without waiting for the timer.
+    // If the log names this instance as the author of a migration that it is not running, it has restarted in the
+    // middle of that migration. Nobody is working on it, so start again without waiting for the timer.
     if (this.isDue && !this.isRunning && (this.timer === undefined || migration?.from === this.log.self)) {
       this.isRunning = true;
       void this.migrate().finally(() => {
@@ -126,7 +128,9 @@ export class Migrator {
     }
   }
 
-  /** Proposes a step that follows the committed state. The caller finds out from that state whether it has taken effect. */
+  /**
+   * Proposes a step that follows the committed state. The caller finds out from that state whether it has taken effect.
+   */
   private async propose(step: MigrationStep): Promise<void> {
     try {
       await this.log.propose(entryOf({ id: randomUUID(), parent: this.log.head().id, step }));

@@ -2,9 +2,9 @@
  * Runs the commands of requests on a draft of the state, and proposes their edits to the log.
  *
  * Normally only the leader does this, for all instances, so proposals do not conflict. It does not wait for one to be
- * committed before it runs the next request, but builds on the state that its pending proposals will produce. Safety does
- * not depend on there being one runner: the machine rejects a proposal that was computed from the wrong state, and the
- * runner then runs the request again.
+ * committed before it runs the next request, but builds on the state that its pending proposals will produce. Safety
+ * does not depend on there being one runner: the machine rejects a proposal that was computed from the wrong state, and
+ * the runner then runs the request again.
  */
 
 import { messageOf } from "@quorate/kernel";
@@ -66,7 +66,10 @@ export class Runner {
   private readonly starved = new Set<string>();
   /** Limits how long we hold back our proposals for the first instance in `starved`. */
   private turn: NodeJS.Timeout | undefined;
-  /** Requests that we hold back during a migration, or while another instance has its turn to propose, by the sender's name. */
+  /**
+   * Requests that we hold back during a migration, or while another instance has its turn to propose, by the sender's
+   * name.
+   */
   private readonly held = new Map<string, () => void>();
 
   /** @param onMigration - Called when a migration may have ended. */

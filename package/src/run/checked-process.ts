@@ -14,7 +14,8 @@ import {
 } from "@quorate/kernel";
 
 /**
- * Returns a process that passes each call on outside any caller's async context, and throws if the handler returns a promise (K1).
+ * Returns a process that passes each call on outside any caller's async context, and throws if the handler returns a
+ * promise (K1).
  *
  * @throws TypeError if `process` is not a process, or has a method that is declared `async`.
  */

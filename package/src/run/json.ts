@@ -2,8 +2,8 @@ import { type Codec, MalformedInput, refuseOptions, text } from "@quorate/kernel
 
 /**
  * Encodes values as JSON, which is the quickest way to run a process of your own. Unlike a codec made of `struct` and
- * `union`, it does not check the shape of what a peer sends. It throws for values that JSON would change in silence, such
- * as a `Map`, a `Uint8Array` or `NaN`.
+ * `union`, it does not check the shape of what a peer sends. It throws for values that JSON would change in silence,
+ * such as a `Map`, a `Uint8Array` or `NaN`.
  *
  * @example
  * const codecs = { messages: json(), records: json() };

@@ -1,4 +1,6 @@
-/** One member in a process of its own. Each line of its input is a request, and it prints outputs and replies as JSON. */
+/**
+ * One member in a process of its own. Each line of its input is a request, and it prints outputs and replies as JSON.
+ */
 
 import { createInterface } from "node:readline";
 

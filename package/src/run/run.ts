@@ -39,8 +39,8 @@ export interface RunOptions<V extends Vocabulary, P = Process<V>> extends HostOp
   /** Cancels `run` if it aborts before the member has started. Afterwards it has no effect. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * How long a request waits for its reply, in milliseconds. Default 10,000. It does not limit `run` itself, because a long log
-   * may take long to load.
+   * How long a request waits for its reply, in milliseconds. Default 10,000. It does not limit `run` itself, because a
+   * long log may take long to load.
    */
   readonly timeoutMs?: number | undefined;
   /**
@@ -53,8 +53,8 @@ export interface RunOptions<V extends Vocabulary, P = Process<V>> extends HostOp
    */
   readonly onNote?: NoInfer<(note: V["Note"]) => unknown> | undefined;
   /**
-   * Called if this member has stopped by itself: a handler has thrown, its disk has failed, or another member has refused
-   * it. All further requests reject as `closed`. The error also goes to the `logger`, and is never thrown.
+   * Called if this member has stopped by itself: a handler has thrown, its disk has failed, or another member has
+   * refused it. All further requests reject as `closed`. The error also goes to the `logger`, and is never thrown.
    */
   readonly onFatal?: ((error: Error) => void) | undefined;
 }
@@ -76,8 +76,8 @@ export interface RunningProcess<V extends Vocabulary, P = Process<V>> {
    */
   request(request: V["Request"], options?: CallOptions): Promise<V["Response"]>;
   /**
-   * Waits up to `timeoutMs` (default 1000) for the replies to pending requests. Then it stops the process, and releases its port
-   * and its storage.
+   * Waits up to `timeoutMs` (default 1000) for the replies to pending requests. Then it stops the process, and releases
+   * its port and its storage.
    *
    * @throws TypeError or RangeError for a wrong option. An error of the transport or the storage goes to the `logger`.
    * @example
@@ -107,16 +107,16 @@ const STOPPED = Symbol("stopped");
 const NO_RECORDS: Codec<never> = { write: lacksRecords, read: lacksRecords };
 
 /**
- * Starts one member of a cluster in which every member runs the same process. It recovers the process from its records and
- * connects to the other members, by default over TCP and with a write-ahead log in `dataDir`. The driver is the one that
- * Quorate's server uses, and keeps the contract in the package's `PROTOCOL.md`.
+ * Starts one member of a cluster in which every member runs the same process. It recovers the process from its records
+ * and connects to the other members, by default over TCP and with a write-ahead log in `dataDir`. The driver is the one
+ * that Quorate's server uses, and keeps the contract in the package's `PROTOCOL.md`.
  *
- * It resolves without waiting for the other members. On a new disk, a process with records exchanges its first messages only after all
- * members have met and founded the cluster, or after a member of an existing cluster has taken it in.
+ * It resolves without waiting for the other members. On a new disk, a process with records exchanges its first messages
+ * only after all members have met and founded the cluster, or after a member of an existing cluster has taken it in.
  *
  * @throws TypeError or RangeError that names a wrong option or an `async` handler.
- * @throws QuorateError `address` if the port is in use, `storage` if the storage is in use, is damaged or belongs to another
- *   member, `refused` if another member does not accept this one, or `cancelled`.
+ * @throws QuorateError `address` if the port is in use, `storage` if the storage is in use, is damaged or belongs to
+ *   another member, `refused` if another member does not accept this one, or `cancelled`.
  * @example
  * const member = await run({
  *   name: "a",

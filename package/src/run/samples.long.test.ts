@@ -1,6 +1,6 @@
 /**
- * Compares what the libraries send and store with stored samples. Those of Raft, Multi-Paxos, Zab, atomic commit and the CRDTs, and the
- * blockchains' records, are checked beside their code.
+ * Compares what the libraries send and store with stored samples. Those of Raft, Multi-Paxos, Zab, atomic commit and
+ * the CRDTs, and the blockchains' records, are checked beside their code.
  */
 
 import assert from "node:assert/strict";

@@ -102,7 +102,9 @@ export class AppHost<Result> implements WorldNode {
     this.process.stop();
   }
 
-  /** Whether the host runs a program that ought to listen, because the test says so or a client has tried to connect. */
+  /**
+   * Whether the host runs a program that ought to listen, because the test says so or a client has tried to connect.
+   */
   get isServer(): boolean {
     const { main, listens } = this.definition;
     return typeof main === "string" && (listens ?? this.process.tcp.history.wasDialed);

@@ -163,7 +163,8 @@ export class AppProcess implements Process<Vocabulary> {
     this.isAlive = false;
     this.tasks.clear();
     for (const listener of this.crashListeners) outside(listener);
-    // Node never frees an ES module, and each one refers to the process that loaded it. So a dead process must hold little.
+    // Node never frees an ES module, and each one refers to the process that loaded it. So a dead process must hold
+    // little.
     this.crashListeners.clear();
   }
 

@@ -19,7 +19,10 @@ export interface SimulatedConnectOptions {
   readonly nodes?: readonly string[] | undefined;
   /** Timeout for a call in virtual milliseconds, including retries on other members. Default 10 s. */
   readonly timeoutMs?: number | undefined;
-  /** Receives the client's log lines. By default, warnings are dropped, and an error of a job or a listener fails the run. */
+  /**
+   * Receives the client's log lines. By default, warnings are dropped, and an error of a job or a listener fails the
+   * run.
+   */
   readonly logger?: Logger | undefined;
 }
 
@@ -85,7 +88,8 @@ export class SimulatedCluster {
 
   /**
    * Waits until a leader is running and reaches a majority of the members, and returns its name.
-   * @throws QuorateError `unavailable` if there is no such leader within `timeoutMs` of virtual time (default 30 s), or `cancelled`.
+   * @throws QuorateError `unavailable` if there is no such leader within `timeoutMs` of virtual time (default 30 s), or
+   *   `cancelled`.
    * @example
    * cluster.crash(await cluster.leader());
    */

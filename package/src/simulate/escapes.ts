@@ -1,6 +1,6 @@
 /**
- * Stops code that leaves the simulation. A real socket or child process answers in real time, and a written file outlasts
- * its run, so a seed would no longer decide the outcome.
+ * Stops code that leaves the simulation. A real socket or child process answers in real time, and a written file
+ * outlasts its run, so a seed would no longer decide the outcome.
  */
 
 import childProcess from "node:child_process";
@@ -47,7 +47,10 @@ const RESOURCES: readonly (readonly [RegExp, Route])[] = [
 /** The functions of `node:fs` that change nothing. */
 const READS = /^(read|[fl]?stat|access|exists|realpath|opendir|openAsBlob|close|glob|createReadStream)/;
 
-/** Matches the stack frames of tools that write their cache of compiled modules without having been called by Node's loader. */
+/**
+ * Matches the stack frames of tools that write their cache of compiled modules without having been called by Node's
+ * loader.
+ */
 const TOOLING = /node_modules[\\/](@?vitest|vite|@?jest|tsx)/;
 
 /** Matches the stack frames from which Node calls a loader. From `_compile`, it calls the module's own code instead. */

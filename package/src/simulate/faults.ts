@@ -163,7 +163,10 @@ export class Faults {
     };
   }
 
-  /** Resets TCP connections at random. Resets are drawn apart from the other faults, so a test without sockets gets no fewer of those. */
+  /**
+   * Resets TCP connections at random. Resets are drawn apart from the other faults, so a test without sockets gets no
+   * fewer of those.
+   */
   private randomResets(): (host: NodeId) => void {
     const { world } = this;
     const random = world.random("resets");

@@ -25,7 +25,10 @@ import { route } from "./sockets.ts";
 const CONNECT_MS = 10_000;
 const SILENCE_MS = 300_000;
 
-/** Node's own class. msw wraps the module's export in a proxy, but must not intercept a `fetch` that it has already let pass. */
+/**
+ * Node's own class. msw wraps the module's export in a proxy, but must not intercept a `fetch` that it has already let
+ * pass.
+ */
 const ClientRequest = http.ClientRequest.prototype.constructor as typeof http.ClientRequest;
 
 /** A request, as `fetch` passes it to the dispatcher. */
@@ -101,7 +104,8 @@ function dispatch(
   const request = new ClientRequest({ method, path, headers, createConnection: () => socket });
   let isOver = false;
   const fail = (error: unknown): void => {
-    // Node also aborts a response that was garbage collected unread. The seed does not decide when, and no host does it.
+    // Node also aborts a response that was garbage collected unread. The seed does not decide when, and no host does
+    // it.
     if (isOver || currentProcess() === undefined) return;
     isOver = true;
     process.world.note(process.name, `gives up ${method} ${url.href}: ${messageOf(error)}`);

@@ -28,7 +28,8 @@ export interface Self {
   /**
    * Sends a message and resolves to what the receiver's handler returns.
    * @param options - `timeoutMs` is how long to wait for the reply. Default: 5000.
-   * @throws QuorateError `unavailable` if no reply arrives in time, or `cancelled`. The receiver may still have handled the message.
+   * @throws QuorateError `unavailable` if no reply arrives in time, or `cancelled`. The receiver may still have handled
+   *   the message.
    */
   readonly call: <Reply = unknown>(to: string, message: unknown, options?: CallOptions) => Promise<Reply>;
   /**
@@ -57,8 +58,8 @@ export interface HostOptions {
   readonly env?: Readonly<Record<string, string>> | undefined;
   /**
    * For a host with an entry file: the packages that each start loads anew, like the application's own modules. Name
-   * those that keep global state, such as `prom-client`. Other packages are shared, as the guide says under "What a host
-   * owns". A name that is not installed causes a `TypeError`.
+   * those that keep global state, such as `prom-client`. Other packages are shared, as the guide says under "What a
+   * host owns". A name that is not installed causes a `TypeError`.
    */
   readonly ownPackages?: readonly string[] | undefined;
   /**
@@ -66,14 +67,14 @@ export interface HostOptions {
    * restarted if a fault makes it fail during its start, which by default ends with its top-level code. So set this
    * if the file calls a function such as `bootstrap()` without awaiting it.
    *
-   * The simulation fails if a server listens in none of its runs. Unless this option is `false`, that also holds for any
-   * program to which a client tries to connect.
+   * The simulation fails if a server listens in none of its runs. Unless this option is `false`, that also holds for
+   * any program to which a client tries to connect.
    */
   readonly listens?: boolean | undefined;
   /**
    * What follows if this host leaves a rejected promise unhandled. With `"fail"`, the default, the test fails. With
-   * `"crash"`, the host crashes, as a real Node process would, and restarts a second later. That lets a search go on past
-   * a rejection in a library that you cannot change.
+   * `"crash"`, the host crashes, as a real Node process would, and restarts a second later. That lets a search go on
+   * past a rejection in a library that you cannot change.
    */
   readonly unhandledRejections?: "fail" | "crash" | undefined;
 }
@@ -133,7 +134,8 @@ export interface Network {
 export interface PostgresOptions {
   /**
    * The server's address, with a role that may create databases. The simulation works in databases of its own, and
-   * drops them at its end. It does not change the database in this URL. Your own SQL runs with all of this role's rights.
+   * drops them at its end. It does not change the database in this URL. Your own SQL runs with all of this role's
+   * rights.
    */
   readonly url: string;
   /**
@@ -142,9 +144,9 @@ export interface PostgresOptions {
    */
   readonly setup?: string | ((url: string) => unknown) | undefined;
   /**
-   * With `"virtual"`, `now()` and its relatives follow the simulation's time, so that delayed jobs become due and leases
-   * expire. This needs a superuser, and changes only the simulation's own database. `CURRENT_TIMESTAMP` follows only as
-   * a column's default; the guide lists all that keeps the real time. Default: `"real"`.
+   * With `"virtual"`, `now()` and its relatives follow the simulation's time, so that delayed jobs become due and
+   * leases expire. This needs a superuser, and changes only the simulation's own database. `CURRENT_TIMESTAMP` follows
+   * only as a column's default; the guide lists all that keeps the real time. Default: `"real"`.
    */
   readonly clock?: "real" | "virtual" | undefined;
 }

@@ -46,8 +46,8 @@ for (const [name, leave] of Object.entries(LEFTOVERS)) {
     });
     // The latest run is exempt, because the runtime may still refer to the code that it has executed last.
     const finished = runs.slice(0, -1);
-    // One collection is not always enough. A WeakRef keeps its target alive until the current turn of the event loop has
-    // ended, and V8 holds on to a function and its variables while another thread optimizes it.
+    // One collection is not always enough. A WeakRef keeps its target alive until the current turn of the event loop
+    // has ended, and V8 holds on to a function and its variables while another thread optimizes it.
     await until("the finished runs are collected", () => {
       collectGarbage();
       return finished.every((run) => run.deref() === undefined);

@@ -1,4 +1,7 @@
-/** Node's hooks for loading modules, and their uses for an ES module that is an entry file, or that CommonJS code requires. */
+/**
+ * Node's hooks for loading modules, and their uses for an ES module that is an entry file, or that CommonJS code
+ * requires.
+ */
 
 import fs from "node:fs";
 import Module from "node:module";

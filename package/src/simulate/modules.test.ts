@@ -257,7 +257,8 @@ test("a server that only faults keep from listening does not fail the test", asy
       let requests = 0;
       serve(() => Response.json(++requests));
       const server = host("server", main, { listens: true });
-      // The test ends before the restarted server can listen. That the server listened before its restart must be enough.
+      // The test ends before the restarted server can listen. That the server listened before its restart must be
+      // enough.
       await sleep(500).then(server.restart);
       if (requests === 0) hindered++;
     });

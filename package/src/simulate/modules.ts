@@ -3,7 +3,8 @@
  * because loading them again would take far longer than a run.
  *
  * Node has one cache for each kind of module. It caches an ES module by its URL, so a hook adds the process's id to the
- * URL. It caches CommonJS modules in `require.cache`, so we swap the entries there whenever another process asks for one.
+ * URL. It caches CommonJS modules in `require.cache`, so we swap the entries there whenever another process asks for
+ * one.
  */
 
 import fs from "node:fs";
@@ -31,7 +32,10 @@ const ON_LINKED = "quorate.onLinked";
 const ALWAYS_OWN = registerHooks === undefined ? [] : ["@nestjs/typeorm"];
 
 const copies = new WeakMap<AppProcess, OwnModules>();
-/** The entry files that have turned out to be CommonJS. We `require` those, because Node never frees what it has imported. */
+/**
+ * The entry files that have turned out to be CommonJS. We `require` those, because Node never frees what it has
+ * imported.
+ */
 const commonJs = new Set<string>();
 /** The copy whose modules are in `require.cache`, and the entries that had to make room for them. */
 let active: { readonly copy: OwnModules; readonly displaced: Entries } | undefined;
@@ -106,8 +110,8 @@ export function entryFile(entry: string | URL, ownPackages: readonly string[] = 
 
 export function patchModules(patches: Patches): void {
   patches.set(mainGlobal, Symbol.for(ON_LINKED), () => currentCopy()?.onLinked());
-  // Many entry files start their server only if `process.argv[1]` or `require.main` says that they are the main program.
-  // Node takes `require.main` from `process.mainModule`.
+  // Many entry files start their server only if `process.argv[1]` or `require.main` says that they are the main
+  // program. Node takes `require.main` from `process.mainModule`.
   patches.divertObject(process, "argv", (host) => copies.get(host)?.argv);
   patches.divertValue(process, "mainModule", (host) => cache[copies.get(host)?.file ?? ""]);
   const original = Reflect.get(Module.prototype, "require");

@@ -4,7 +4,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { simulate } from "./simulate.ts";
 
-// In the other order, a lock's expiry would always be noticed before the holder's next step, which hides a missing fence.
+// In the other order, a lock's expiry would always be noticed before the holder's next step, which hides a missing
+// fence.
 test("after a pause, timers fire in the order in which they became due, as in Node", () =>
   simulate({ seeds: 1, faults: [] }, async ({ host }) => {
     const fired: string[] = [];
@@ -20,7 +21,8 @@ test("after a pause, timers fire in the order in which they became due, as in No
     assert.deepEqual(fired, ["work", "expiry"]);
   }));
 
-// A connection delivers its data through timers of the host, so this order is also what keeps a watch's events in order.
+// A connection delivers its data through timers of the host, so this order is also what keeps a watch's events in
+// order.
 test("a timer that is due exactly at the end of a pause fires after the events that waited during the pause", () =>
   simulate({ seeds: 1, faults: [] }, async ({ host }) => {
     const fired: string[] = [];

@@ -1,6 +1,7 @@
 /**
  * One direction of a simulated connection. As in TCP, packets arrive in order, and those that meet a cut link are
- * retransmitted until they get through. A pipe belongs to the network, so it keeps working while a host is paused or down.
+ * retransmitted until they get through. A pipe belongs to the network, so it keeps working while a host is paused or
+ * down.
  */
 
 import type { NodeId } from "@quorate/kernel";

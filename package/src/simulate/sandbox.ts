@@ -84,7 +84,8 @@ function catchStrayErrors(): void {
   patches.divert(mainGlobal.process, "emit", (process, [event, error, promise], original) => {
     if (event !== "unhandledRejection" && event !== "uncaughtException") return outside(original);
     process.fail(error, event === "unhandledRejection" ? { origin: originOf(promise) } : undefined);
-    // The error has interrupted Node's queue of callbacks. The rest of it must run before the next step or the run's end.
+    // The error has interrupted Node's queue of callbacks. The rest of it must run before the next step or the run's
+    // end.
     process.world.waitFor(outside(() => new Promise((resolve) => setImmediate(resolve))));
     return true;
   });

@@ -1,4 +1,7 @@
-/** Tests that a printed seed repeats its failure, although state outlives the runs. A new closure stands for a fresh process. */
+/**
+ * Tests that a printed seed repeats its failure, although state outlives the runs. A new closure stands for a fresh
+ * process.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -120,7 +120,8 @@ export class Search {
   /**
    * Warns if two runs of a seed differ.
    * @param between - The seed to run between them. A library such as nanoid may still hold random bytes from the first
-   *   run. Unless another seed uses those up, it draws the same bytes again, issues an id twice, and fails a correct test.
+   *   run. Unless another seed uses those up, it draws the same bytes again, issues an id twice, and fails a correct
+   *   test.
    */
   private async checkTwice(seed: number, between?: number): Promise<void> {
     const run = async (): Promise<Outcome> => {
@@ -132,7 +133,8 @@ export class Search {
     if (one.schedule !== other.schedule) [one, other] = [other, await run()];
     const warning = repetitionWarning(one, other);
     const kind = one.schedule === other.schedule ? "values" : "timing";
-    // The ids that PostgreSQL generates, and the times of its real clock, differ in every run, and the user can do nothing about that.
+    // The ids that PostgreSQL generates, and the times of its real clock, differ in every run, and the user can do
+    // nothing about that.
     if (kind === "values" && this.scenario.database !== undefined) return;
     if (warning === undefined || this.warned.has(kind)) return;
     this.warned.add(kind);
@@ -150,7 +152,8 @@ export class Search {
     // because the server may give a contended row to another statement this time.
     const mustPass = scenario.database === undefined && passed !== undefined && passed !== seed;
     if (mustPass && isSame(await this.runSeed(passed, "nothing"))) throw failureOf(failed, "leakedState");
-    // Shrinking many faults takes many runs. If the test runner's timeout ends them, the user must still learn the seed.
+    // Shrinking many faults takes many runs. If the test runner's timeout ends them, the user must still learn the
+    // seed.
     if (repeated.injected.length > 1) console.error(`Seed ${seed} has failed. Looking for the faults that matter…`);
     const { faults, isComplete } = await shrink(scenario, repeated);
     const shrunk = await recordingOrigins(() => runOnce(scenario, seed, "trace", faults));

@@ -1,4 +1,6 @@
-/** Implements `self.serve`: an ordinary HTTP server on simulated sockets, for a handler that takes a standard `Request`. */
+/**
+ * Implements `self.serve`: an ordinary HTTP server on simulated sockets, for a handler that takes a standard `Request`.
+ */
 
 import { once } from "node:events";
 import http from "node:http";

@@ -20,8 +20,8 @@ const MAX_DATABASE_STEPS = 60_000;
 const BRIEF_MS = 100;
 
 /**
- * Returns a short list of brief faults with which the seed of `failed` still fails in the same way. `isComplete` is false
- * if the budget ran out before we had tried to remove each of them.
+ * Returns a short list of brief faults with which the seed of `failed` still fails in the same way. `isComplete` is
+ * false if the budget ran out before we had tried to remove each of them.
  */
 export async function shrink(
   scenario: Scenario,

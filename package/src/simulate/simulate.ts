@@ -59,8 +59,10 @@ const FAULT_KINDS: readonly FaultKind[] = [
  * random numbers, so a failure can be repeated exactly. The test's function may run more than once for a seed, and must
  * create all of its state itself.
  * @throws SimulationFailure for the first seed that fails, with the faults that matter and a timeline. It is also
- *   thrown if the code uses a real socket or a child process, or writes a file, and if a server's entry file never listens.
- * @throws QuorateError `refused` if PostgreSQL cannot be reached, or its role may not create a database or replace its clock.
+ *   thrown if the code uses a real socket or a child process, or writes a file, and if a server's entry file never
+ *   listens.
+ * @throws QuorateError `refused` if PostgreSQL cannot be reached, or its role may not create a database or replace its
+ *   clock.
  * @throws QuorateError `cancelled` or `unavailable` if `signal` or `timeoutMs` ends it before the last seed.
  * @throws TypeError or RangeError for an invalid option.
  * @example

@@ -163,7 +163,9 @@ class SocketStream implements EndHandler {
     this.process.after(0, () => this.scope.runInAsyncScope(() => this.socket.emit("close", error !== null)));
   }
 
-  /** Makes `node:http` forget the socket of a dead process. Closing it would do that too, but would run the host's code. */
+  /**
+   * Makes `node:http` forget the socket of a dead process. Closing it would do that too, but would run the host's code.
+   */
   private abandon(): void {
     const { socket } = this;
     // An agent may outlive the run. It drops an idle socket only if that is not writable.

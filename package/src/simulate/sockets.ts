@@ -118,7 +118,8 @@ function patchLookup(patches: Patches): void {
 function patchHttp(patches: Patches): void {
   // An agent reuses a connection for requests with the same name, and the global agent serves all hosts.
   patches.divert(http.Agent.prototype, "getName", ({ id }, _, original) => `${String(original())}:${id}`);
-  // Node caches the date for its header, and clears the cache with a timer. That must not be a host's timer, which may never fire.
+  // Node caches the date for its header, and clears the cache with a timer. That must not be a host's timer, which may
+  // never fire.
   patches.divert(http.ServerResponse.prototype, "writeHead", ({ clock }, args, original, receiver) => {
     const response = receiver as http.ServerResponse;
     // Once a header has been set, Node treats headers in an array differently, so such a response keeps the real date.

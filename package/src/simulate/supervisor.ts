@@ -1,6 +1,6 @@
 /**
- * Restarts a program that has given up because of a fault, as systemd or Kubernetes would. Many correct programs exit if
- * they lose their database, or die if they cannot reach it at their start. Any other error fails the run.
+ * Restarts a program that has given up because of a fault, as systemd or Kubernetes would. Many correct programs exit
+ * if they lose their database, or die if they cannot reach it at their start. Any other error fails the run.
  */
 
 import { messageOf } from "@quorate/kernel";
@@ -36,7 +36,10 @@ export class Supervisor {
     this.isLoaded = true;
   }
 
-  /** Handles an uncaught error. A program is starting until it listens, or until its top-level code has ended if it is no server. */
+  /**
+   * Handles an uncaught error. A program is starting until it listens, or until its top-level code has ended if it is
+   * no server.
+   */
   onError(error: unknown, rejection?: Rejection): void {
     const { world, name, tcp } = this.process;
     if (tcp.ports.size === 0 && this.hasMetFault) {
@@ -51,7 +54,9 @@ export class Supervisor {
     world.fail(error, name, rejection);
   }
 
-  /** Ends the program as `process.exit` does. Nobody reports the error that this throws, because the process is dead. */
+  /**
+   * Ends the program as `process.exit` does. Nobody reports the error that this throws, because the process is dead.
+   */
   exit(given: unknown): never {
     const { world, name, isAlive } = this.process;
     // Node does not let us replace `process.exitCode`, so a program sets that of the real process, and we set it back.

@@ -53,12 +53,17 @@ const latest = new WeakMap<WorldNode, Tcp>();
 
 /** The ports and connections of one process. */
 export class Tcp {
-  /** The connections of which either end is open. They are ordered by this process's latest write to each, oldest first. */
+  /**
+   * The connections of which either end is open. They are ordered by this process's latest write to each, oldest first.
+   */
   readonly ends: Set<ConnectionEnd> = new Set();
   /** The ports on which the process listens. A port that it has closed again maps to `undefined`. */
   readonly ports: Map<number, Listener | undefined> = new Map();
   hasConnected = false;
-  /** Whether the host has listened, and whether a client has tried to connect to it, in any of its starts during this run. */
+  /**
+   * Whether the host has listened, and whether a client has tried to connect to it, in any of its starts during this
+   * run.
+   */
   readonly history: { hasListened: boolean; wasDialed: boolean };
   readonly process: Owner;
   /**
@@ -185,7 +190,8 @@ export class ConnectionEnd {
 
   /**
    * Closes this end. What it has written still arrives, and data that reaches it later is answered with a reset.
-   * @param isReset - By default, the peer gets a reset only if it waits for room to write, because it would wait for ever.
+   * @param isReset - By default, the peer gets a reset only if it waits for room to write, because it would wait for
+   *   ever.
    */
   close(isReset: boolean = this.peer.onRoom !== undefined): void {
     if (this.process === undefined) return;

@@ -32,7 +32,8 @@ export interface TestContext extends Omit<Self, "name" | "index"> {
   readonly postgres: SimulatedPostgres;
   /**
    * Starts a host that runs `main`, which is a function, or the path or URL of an entry file. If the simulator crashes
-   * the host, it runs `main` again a little later. With a file, each start has its own copy of the application's modules.
+   * the host, it runs `main` again a little later. With a file, each start has its own copy of the application's
+   * modules.
    */
   readonly host: <Result = void>(
     name: string,
@@ -49,8 +50,8 @@ export interface TestContext extends Omit<Self, "name" | "index"> {
     options?: HostOptions,
   ) => Promise<Result[]>;
   /**
-   * Ends the simulator's random faults for the rest of the run: hosts come back, delayed messages arrive, and clocks are
-   * set right. Call it before you check that the system recovers.
+   * Ends the simulator's random faults for the rest of the run: hosts come back, delayed messages arrive, and clocks
+   * are set right. Call it before you check that the system recovers.
    */
   readonly calm: () => void;
 }

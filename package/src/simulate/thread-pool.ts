@@ -65,7 +65,10 @@ export function adoptCryptoJob(process: AppProcess, job: object): void {
   Object.defineProperty(job, "ondone", { set, configurable: true });
 }
 
-/** Whether a native addon has created this resource. Node's other types are in capitals, and scripts use `AsyncResource`. */
+/**
+ * Whether a native addon has created this resource. Node's other types are in capitals, and scripts use
+ * `AsyncResource`.
+ */
 export function isOfAddon(type: string, resource: object): boolean {
   return /[a-z]/.test(type) && !(resource instanceof AsyncResource);
 }

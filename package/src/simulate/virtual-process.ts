@@ -7,7 +7,9 @@ import util from "node:util";
 import { escape } from "./escapes.ts";
 import { mainGlobal, type Patches } from "./patches.ts";
 
-/** The events that a simulated process never gets. Their listeners would pile up on the real one, and disable Ctrl-C. */
+/**
+ * The events that a simulated process never gets. Their listeners would pile up on the real one, and disable Ctrl-C.
+ */
 const LIFE_EVENTS = /^(SIG|exit$|beforeExit$|uncaughtException|unhandledRejection$)/;
 
 export function patchProcess(patches: Patches): void {

@@ -33,7 +33,10 @@ export interface WorldNode {
   tolerates?(fault: "pause" | "crash" | "clock"): boolean;
 }
 
-/** Marks an error as an unhandled rejection. `origin` holds the stack frames that created the promise, if they are known. */
+/**
+ * Marks an error as an unhandled rejection. `origin` holds the stack frames that created the promise, if they are
+ * known.
+ */
 export interface Rejection {
   readonly origin: readonly string[];
 }
@@ -277,8 +280,8 @@ export class World {
       };
       const resume = (): void => {
         isWaiting = false;
-        // While the run waits for real I/O, the immediates that are already queued fire without doing any work. A run that
-        // has waited will probably soon wait again, so we go back to queueing few of them.
+        // While the run waits for real I/O, the immediates that are already queued fire without doing any work. A run
+        // that has waited will probably soon wait again, so we go back to queueing few of them.
         batch = 1;
         refill();
       };

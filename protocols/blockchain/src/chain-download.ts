@@ -2,10 +2,12 @@
  * Finds the chain for a new node, among sources that may lie.
  *
  * The node checks each header with the validators that the headers before it have established, from the genesis block
- * on. That stops a forger who never was a validator. It does not stop the keys of an early validator set, which can sign
- * a second history at any later time (a long-range attack). So, as in CometBFT's light client, there are two more defences:
+ * on. That stops a forger who never was a validator. It does not stop the keys of an early validator set, which can
+ * sign a second history at any later time (a long-range attack). So, as in CometBFT's light client, there are two more
+ * defences:
  *
- * - The operator may name a recent _trusted block_. The node then takes only the history that contains it (blockchain-N1).
+ * - The operator may name a recent _trusted block_. The node then takes only the history that contains it
+ *   (blockchain-N1).
  * - The node compares its chain with that of every source. If one proves a different final block after the trusted one,
  *   the node cannot know which is true, and reports a conflict (blockchain-N2).
  *
@@ -28,7 +30,9 @@ export interface Proven extends Verified<ConsensusState> {
   readonly header: Block;
 }
 
-/** What the caller must do before it resumes the generator. It resumes it with the blocks, if the step asks for some. */
+/**
+ * What the caller must do before it resumes the generator. It resumes it with the blocks, if the step asks for some.
+ */
 export type DownloadStep =
   /**
    * Asks a source for up to `count` blocks of its chain, of which `headers` needs no payloads.
@@ -41,7 +45,9 @@ export type DownloadStep =
   /** Tells the operator what a source has done wrong. */
   | { readonly type: "warn"; readonly source: NodeId; readonly reason: string };
 
-/** The blocks that a step asks for. `unready`: the source says that it is new itself. Undefined: it has not answered. */
+/**
+ * The blocks that a step asks for. `unready`: the source says that it is new itself. Undefined: it has not answered.
+ */
 export type DownloadAnswer = readonly Block[] | "unready" | undefined;
 
 export type Steps<T> = Generator<DownloadStep, T, DownloadAnswer>;
@@ -158,7 +164,8 @@ export class ChainDownload {
       return "ours";
     }
     const kept = height - 1 - this.stored.header.height;
-    // Where blocks are not final at once, correct nodes can differ in their last blocks. The engine chooses among those.
+    // Where blocks are not final at once, correct nodes can differ in their last blocks. The engine chooses among
+    // those.
     if (finalityDepth === 0 || kept < 0) {
       const base = yield* this.prove(source, height, isBeforeTrusted ? 1 : finalityDepth + 1);
       if (base === undefined) return "ours";
@@ -227,8 +234,8 @@ export class ChainDownload {
   }
 
   /**
-   * Checks that a source has `count` proven headers that branch off this node's chain at `height`. If so, it returns the
-   * last block that both chains have.
+   * Checks that a source has `count` proven headers that branch off this node's chain at `height`. If so, it returns
+   * the last block that both chains have.
    */
   protected *prove(source: NodeId, height: number, count: number): Steps<Proven | undefined> {
     const { rules, crypto } = this.config;

@@ -323,8 +323,9 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
    * Returns the milliseconds until the next block may be proposed, which is one period after the head's timestamp. On
    * an idle chain, that period is `emptyPeriodMs`.
    *
-   * The wait ends at most one period after the head arrived, in case its proposer had a fast clock. That cap is lifted if the new
-   * block's timestamp would be more than `maxAheadMs` in the future, because other nodes would ignore that block.
+   * The wait ends at most one period after the head arrived, in case its proposer had a fast clock. That cap is lifted
+   * if the new block's timestamp would be more than `maxAheadMs` in the future, because other nodes would ignore that
+   * block.
    */
   protected untilNext(ctx: Ctx, periodMs: number): number {
     const { emptyPeriodMs = periodMs } = this;
@@ -348,8 +349,8 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   }
 
   /**
-   * Stops waiting for `emptyPeriodMs` on an idle chain, because a transaction or a vote is waiting for the block of this
-   * height.
+   * Stops waiting for `emptyPeriodMs` on an idle chain, because a transaction or a vote is waiting for the block of
+   * this height.
    */
   protected wake(ctx: Ctx, height: number): void {
     if (this.emptyPeriodMs === undefined) return;

@@ -33,8 +33,8 @@ export interface ChainConfig {
 
   /**
    * Time between two blocks while no validator has anything to put into one, as a multiple of 1000. A high value saves
-   * disk space on an idle chain. If you set it, the execution layer must send `wanted` when it has transactions. By default, empty
-   * blocks come as often as others. Proof of work ignores the setting.
+   * disk space on an idle chain. If you set it, the execution layer must send `wanted` when it has transactions. By
+   * default, empty blocks come as often as others. Proof of work ignores the setting.
    */
   readonly emptyPeriodMs?: number;
 

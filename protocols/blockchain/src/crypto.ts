@@ -8,7 +8,9 @@ export type Address = string;
 
 export type Signature = string;
 
-/** The most characters in a hash, an address or a signature. Nodes keep these for others, so they refuse longer ones. */
+/**
+ * The most characters in a hash, an address or a signature. Nodes keep these for others, so they refuse longer ones.
+ */
 export const LONGEST_TEXT = 256;
 
 /**

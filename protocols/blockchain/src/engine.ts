@@ -16,15 +16,17 @@
  * Duties of execution:
  *
  * - It sends `clock` after each start, before anything else: processes have no time of day.
- * - It answers `build`, however long that takes, unless the chain has reached that height. One answer serves several requests
- *   with the same parent and offenders. The engine may discard the payload.
- * - It answers each `validate` once, in any order, unless it reports it as `late`. The verdict depends only on the block and its ancestors, and is the
- *   same on every node. A block that was valid stays valid, also if its state has been deleted since.
- * - It keeps the final blocks, and the state after the last of them, on stable storage, and then says so with `archived`.
- *   Only then does the engine forget them. Execution returns them on `read`, for other nodes that are behind.
+ * - It answers `build`, however long that takes, unless the chain has reached that height. One answer serves several
+ *   requests with the same parent and offenders. The engine may discard the payload.
+ * - It answers each `validate` once, in any order, unless it reports it as `late`. The verdict depends only on the
+ *   block and its ancestors, and is the same on every node. A block that was valid stays valid, also if its state has
+ *   been deleted since.
+ * - It keeps the final blocks, and the state after the last of them, on stable storage, and then says so with
+ *   `archived`. Only then does the engine forget them. Execution returns them on `read`, for other nodes that are
+ *   behind.
  *
- * After a restart the engine begins at the last archived block, and sends `validate` for all later blocks again, in order.
- * The first `head` of a run names the block at which it begins, and the following ones lead on from there.
+ * After a restart the engine begins at the last archived block, and sends `validate` for all later blocks again, in
+ * order. The first `head` of a run names the block at which it begins, and the following ones lead on from there.
  */
 
 import type { NodeId, Process, VocabularyOf } from "@quorate/kernel";
@@ -101,8 +103,8 @@ export type EngineRequest =
   | { readonly type: "peers"; readonly peers: readonly NodeId[] }
   /**
    * Replaces the list of additional nodes to which new heads are announced. Pass the `neighbours` output of
-   * `ChainGossip` here. The list is empty after a restart. A node without peers also asks its `contacts` for their heads
-   * whenever its own is old.
+   * `ChainGossip` here. The list is empty after a restart. A node without peers also asks its `contacts` for their
+   * heads whenever its own is old.
    */
   | { readonly type: "neighbours"; readonly neighbours: readonly NodeId[]; readonly contacts?: readonly NodeId[] }
   /**
@@ -130,7 +132,9 @@ export type EngineRequest =
       readonly isValid: boolean;
       readonly updates?: readonly Validator[];
     }
-  /** The answer to a `validate` whose `limitMs` was not enough. The block may still be valid, and be asked for again. */
+  /**
+   * The answer to a `validate` whose `limitMs` was not enough. The block may still be valid, and be asked for again.
+   */
   | { readonly type: "late"; readonly hash: Hash }
   /** Tells the engine that execution has stored all final blocks up to this height, so the engine may forget them. */
   | { readonly type: "archived"; readonly height: number }

@@ -1,6 +1,6 @@
 /**
- * Merkle trees as in RFC 9162 (Certificate Transparency). One hash, the root, stands for a list. A short proof shows that the
- * list has a certain item, or that a later list begins with an earlier one.
+ * Merkle trees as in RFC 9162 (Certificate Transparency). One hash, the root, stands for a list. A short proof shows
+ * that the list has a certain item, or that a later list begins with an earlier one.
  *
  * Leaves and inner nodes are hashed with different prefixes, so that neither can pass for the other.
  */

@@ -1,8 +1,8 @@
 /**
  * Verifies headers one after another, without payloads. Nodes use the same functions as light clients.
  *
- * A light client begins at a block that it trusts, such as the first one or a recent one from a trusted source, and follows
- * the headers from there.
+ * A light client begins at a block that it trusts, such as the first one or a recent one from a trusted source, and
+ * follows the headers from there.
  */
 
 import type { Header } from "./block.ts";

@@ -1,6 +1,6 @@
 /**
- * The diagrams of docs/internals/protocols/vector-clocks.md, drawn from runs of the clocks. `QUORATE_DIAGRAMS=write` updates
- * them; otherwise they must match the current behaviour.
+ * The diagrams of docs/internals/protocols/vector-clocks.md, drawn from runs of the clocks. `QUORATE_DIAGRAMS=write`
+ * updates them; otherwise they must match the current behaviour.
  */
 
 import assert from "node:assert/strict";

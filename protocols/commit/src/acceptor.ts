@@ -26,7 +26,8 @@ interface Instances {
 const NOTHING: Accepted = { ballot: FIRST_BALLOT, prepared: [] };
 
 /**
- * A coordinator's low-water mark: all transactions of this incarnation with a lower sequence number have ended on every node.
+ * A coordinator's low-water mark: all transactions of this incarnation with a lower sequence number have ended on every
+ * node.
  */
 interface Floor {
   readonly incarnation: number;
@@ -70,9 +71,9 @@ export class Acceptor {
   }
 
   /**
-   * Forgets old transactions of the coordinator that began `tx`: those of the same incarnation with a sequence number below
-   * `floor`. Returns true if `tx` shows that the coordinator has restarted. Its earlier transactions are then {@link
-   * orphans}.
+   * Forgets old transactions of the coordinator that began `tx`: those of the same incarnation with a sequence number
+   * below `floor`. Returns true if `tx` shows that the coordinator has restarted. Its earlier transactions are then
+   * {@link orphans}.
    */
   raiseFloor(tx: TxId, floor: number): boolean {
     const { coordinator, incarnation } = parseTxId(tx)!;

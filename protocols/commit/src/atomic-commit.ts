@@ -38,8 +38,8 @@ export type CommitResponse =
   | { readonly type: "outcome"; readonly tx: TxId; readonly outcome: Outcome }
   | { readonly type: "noted" }
   /**
-   * Nothing was committed. `overloaded` means that this node has too many undecided transactions, or, for `commit`, that a
-   * participant has left too many outcomes unacknowledged.
+   * Nothing was committed. `overloaded` means that this node has too many undecided transactions, or, for `commit`,
+   * that a participant has left too many outcomes unacknowledged.
    */
   | { readonly type: "rejected"; readonly reason: "unknown" | "notPrepared" | "noParticipants" | "overloaded" };
 

@@ -42,8 +42,8 @@ export type Parties = Pick<Tally, "participants" | "toNotify">;
  */
 const RETRIES_AT_ONCE = 16;
 /**
- * The retry interval stops growing at this multiple of `retryMs`. Without a limit, the many unfinished transactions that an
- * outage leaves behind would make retries so rare that their locks stayed long after the outage has ended.
+ * The retry interval stops growing at this multiple of `retryMs`. Without a limit, the many unfinished transactions
+ * that an outage leaves behind would make retries so rare that their locks stayed long after the outage has ended.
  */
 const BACKOFF_MAX = 8;
 
@@ -330,8 +330,8 @@ export abstract class CommitNode implements AtomicCommit {
     branch.state = "prepared";
     this.write(ctx, { type: "prepared", tx, participants: branch.participants });
     this.voteYes(ctx, tx, branch, false);
-    // If no outcome arrives, this participant will ask for it. Where asking aborts a transaction that lacks a vote, first
-    // wait for `voteMs`, as the coordinator does, because another participant may still be preparing (commit-P8).
+    // If no outcome arrives, this participant will ask for it. Where asking aborts a transaction that lacks a vote,
+    // first wait for `voteMs`, as the coordinator does, because another participant may still be preparing (commit-P8).
     this.doubtLater(ctx, tx, branch, this.terminationCanAbort ? this.config.voteMs : 0);
   }
 
@@ -347,8 +347,8 @@ export abstract class CommitNode implements AtomicCommit {
     // An undecided branch leads to a `settle` by itself.
     if (state !== undefined) return isOutcome(state) ? ctx.output({ type: "settle", tx, outcome: state }) : undefined;
     // Without a branch, this node has either never voted yes, or the resource has applied the outcome since it made its
-    // list. So whatever is still prepared must be rolled back. An ended transaction gets no new branch, because this node
-    // would then tell other participants that it aborted, although it may have committed and been forgotten.
+    // list. So whatever is still prepared must be rolled back. An ended transaction gets no new branch, because this
+    // node would then tell other participants that it aborted, although it may have committed and been forgotten.
     const fate = this.ended.fateOf(tx);
     if (fate === undefined) this.refuse(ctx, tx);
     else ctx.output({ type: "settle", tx, outcome: fate === "committed" ? fate : "aborted" });
@@ -380,7 +380,8 @@ export abstract class CommitNode implements AtomicCommit {
       return;
     }
     if (!isOutcome(branch.state)) return this.settle(ctx, from, tx, outcome);
-    // The decider has had to repeat itself, because the resource has not applied the outcome. It may have been down, so ask it again.
+    // The decider has had to repeat itself, because the resource has not applied the outcome. It may have been down, so
+    // ask it again.
     if ((branch.decider ?? from) === from) ctx.output({ type: "settle", tx, outcome: branch.state });
   }
 
@@ -428,8 +429,8 @@ export abstract class CommitNode implements AtomicCommit {
   protected abstract onDoubt(ctx: Ctx, tx: TxId, branch: Branch): void;
 
   /**
-   * A participant that has voted yes and hears no outcome runs the termination protocol (`onDoubt`) to find it out. This is
-   * true if doing so aborts the transaction when another participant has not voted yet.
+   * A participant that has voted yes and hears no outcome runs the termination protocol (`onDoubt`) to find it out.
+   * This is true if doing so aborts the transaction when another participant has not voted yet.
    */
   protected get terminationCanAbort(): boolean {
     return true;

@@ -176,8 +176,8 @@ for (const [index, create] of PROTOCOLS.entries()) {
 
   test(`commit-AC4: a slow vote aborts a transaction only if it takes longer than voteMs (protocol ${index})`, () => {
     const { voteMs } = COMMIT_DEFAULTS;
-    // `create` chooses the protocol's options from the seed, so this loop covers variants such as cooperative termination
-    // and the fast path.
+    // `create` chooses the protocol's options from the seed, so this loop covers variants such as cooperative
+    // termination and the fast path.
     for (let seed = 0; seed < 6; seed++) {
       const outcomes = [300, 1000, voteMs - 100, voteMs + 100].map((prepareMs) => {
         const simulation: Simulation<CommitVocabulary, CommitNode> = new Simulation({

@@ -5,14 +5,14 @@ export interface CommitConfig {
    * How long a coordinator waits for votes before it aborts. A lower value releases locks sooner when a participant has
    * failed. If it is too low, transactions with a slow disk are aborted.
    *
-   * With three-phase commit, Paxos Commit and cooperative termination, a participant that has voted also waits this long
-   * before it tries to finish the transaction without the coordinator. So give all nodes the same value.
+   * With three-phase commit, Paxos Commit and cooperative termination, a participant that has voted also waits this
+   * long before it tries to finish the transaction without the coordinator. So give all nodes the same value.
    */
   readonly voteMs: number;
 
   /**
-   * Interval at which coordinators and in-doubt participants retransmit unanswered messages. A node with many unfinished
-   * transactions waits up to eight times as long.
+   * Interval at which coordinators and in-doubt participants retransmit unanswered messages. A node with many
+   * unfinished transactions waits up to eight times as long.
    */
   readonly retryMs: number;
 

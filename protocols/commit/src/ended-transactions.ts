@@ -81,8 +81,8 @@ export class EndedTransactions {
   }
 
   /**
-   * Returns what this node remembers about a coordinator's transactions. A higher `incarnation` than before means that the
-   * coordinator has restarted, so the old data is discarded. For a lower `incarnation`, the result is undefined.
+   * Returns what this node remembers about a coordinator's transactions. A higher `incarnation` than before means that
+   * the coordinator has restarted, so the old data is discarded. For a lower `incarnation`, the result is undefined.
    */
   private historyOf({ coordinator, incarnation }: TxName): CoordinatorHistory | undefined {
     const known = this.histories.get(coordinator);

@@ -36,9 +36,9 @@ export type Message =
     } & Accepted)
   | ({ readonly type: "phase2b"; readonly tx: TxId } & Accepted)
   /**
-   * Paxos Commit: an acceptor asks whether a participant has finished the transaction, and gets an `ack` if so. `incarnation`
-   * is the coordinator's current restart count. It proves that the coordinator has restarted since it began the
-   * transaction, and so will send no more `prepare` messages for it.
+   * Paxos Commit: an acceptor asks whether a participant has finished the transaction, and gets an `ack` if so.
+   * `incarnation` is the coordinator's current restart count. It proves that the coordinator has restarted since it
+   * began the transaction, and so will send no more `prepare` messages for it.
    */
   | { readonly type: "probe"; readonly tx: TxId; readonly incarnation: number };
 
@@ -74,15 +74,15 @@ export type Record =
   /** This participant has applied an outcome, or has left the transaction with a read-only vote. */
   | { readonly type: "ended"; readonly tx: TxId; readonly fate: Fate }
   /**
-   * Only in checkpoints: what a participant knows about one coordinator. `incarnation` is the coordinator's restart count,
-   * and its transactions with a sequence number below `floor` have ended.
+   * Only in checkpoints: what a participant knows about one coordinator. `incarnation` is the coordinator's restart
+   * count, and its transactions with a sequence number below `floor` have ended.
    */
   | { readonly type: "memory"; readonly coordinator: NodeId; readonly incarnation: number; readonly floor: number }
   /** Paxos Commit: this acceptor has promised to ignore all ballots lower than this one. */
   | { readonly type: "promised"; readonly tx: TxId; readonly participants: readonly NodeId[]; readonly ballot: Ballot }
   /**
-   * Paxos Commit: this acceptor has accepted these values. Transactions of the same incarnation with sequence numbers below
-   * `floor` have ended.
+   * Paxos Commit: this acceptor has accepted these values. Transactions of the same incarnation with sequence numbers
+   * below `floor` have ended.
    */
   | ({
       readonly type: "accepted";

@@ -1,7 +1,7 @@
 /**
- * A transaction's name consists of its coordinator, the coordinator's incarnation and a sequence number. Each start of a node
- * begins a new incarnation, so no name is used twice. Databases and their drivers accept such names unchanged. (The
- * transaction manager has names of its own, in `ledger/names.ts`.)
+ * A transaction's name consists of its coordinator, the coordinator's incarnation and a sequence number. Each start of
+ * a node begins a new incarnation, so no name is used twice. Databases and their drivers accept such names unchanged.
+ * (The transaction manager has names of its own, in `ledger/names.ts`.)
  */
 
 import type { NodeId } from "@quorate/kernel";

@@ -6,8 +6,9 @@
  * live. So when the receiver merges the delta, it removes the context's other dots, and leaves alone all dots outside
  * the context.
  *
- * The log of recent changes (`causal/change-log.ts`) says which dots those are and where they lie, so neither side looks at anything
- * else. Only for a version that the log does not reach back to, the sender searches its state, and so does the receiver.
+ * The log of recent changes (`causal/change-log.ts`) says which dots those are and where they lie, so neither side
+ * looks at anything else. Only for a version that the log does not reach back to, the sender searches its state, and so
+ * does the receiver.
  */
 
 import { type VersionVector } from "@quorate/clocks";
@@ -40,7 +41,9 @@ export function changesSince(type: AnyType, state: State, version: VersionVector
   return { context, merged: state.merged.minus(known), written: state, after, touched };
 }
 
-/** Logs a state or a delta that is about to be merged, so that this replica can pass it on to replicas that catch up. */
+/**
+ * Logs a state or a delta that is about to be merged, so that this replica can pass it on to replicas that catch up.
+ */
 export function recordMerge({ log }: State, { context, merged, unchanged, store: root }: Incoming): void {
   const causes = merged.indexes().map((index) => pack(index, merged.highest(index)));
   if (context.size > LOG_SIZE / 2) return log.forget(causes);
@@ -69,9 +72,10 @@ export function recordMerge({ log }: State, { context, merged, unchanged, store:
 }
 
 /**
- * Lets several updates share one search for the dots that they remove. A catch-up that was made without the log does not say where those dots
- * are (see `pathsTo`), so joining it would visit the whole state. This function collects them in `removed` instead, and the
- * caller must purge them after its last join. The delay is safe because a removed dot never returns.
+ * Lets several updates share one search for the dots that they remove. A catch-up that was made without the log does
+ * not say where those dots are (see `pathsTo`), so joining it would visit the whole state. This function collects them
+ * in `removed` instead, and the caller must purge them after its last join. The delay is safe because a removed dot
+ * never returns.
  */
 export function deferSearch(incoming: Incoming, removed: CausalContext): void {
   const { store: root, context } = incoming;

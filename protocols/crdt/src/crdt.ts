@@ -26,7 +26,8 @@ export interface Crdt<Value, Handle> {
   /**
    * Edits the value. All calls on the handle together form one change.
    * @param wallMs - The wall clock, which decides between concurrent writes to last-writer-wins types. Without it, the
-   *   write with the longer chain of writes before it wins. Either way, a write overrides all that its replica has seen.
+   *   write with the longer chain of writes before it wins. Either way, a write overrides all that its replica has
+   *   seen.
    */
   mutate(edit: (handle: Handle) => void, wallMs?: number): void;
 

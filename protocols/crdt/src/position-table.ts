@@ -70,7 +70,9 @@ export class PositionTable {
   }
 }
 
-/** Identifies a step by all of its fields. Its dot would not do, because a damaged message can give a dot another path. */
+/**
+ * Identifies a step by all of its fields. Its dot would not do, because a damaged message can give a dot another path.
+ */
 function contentOf({ parent, side, rank, owner, start, offset }: Step): string {
   return [side * (parent?.serial ?? 0), rank, start, offset, owner].join();
 }

@@ -101,7 +101,9 @@ function jumpBelow(parent: Position): Position {
   return parent.depth - jump.depth === jump.depth - jump.jump.depth ? jump.jump : parent;
 }
 
-/** Returns a negative number if `a` comes before `b` in the list, and 0 if they are equal. It takes O(log depth) hops. */
+/**
+ * Returns a negative number if `a` comes before `b` in the list, and 0 if they are equal. It takes O(log depth) hops.
+ */
 export function comparePositions(a: Position, b: Position): number {
   if (a === b) return 0;
   let x = ancestorAt(a, b.depth);
@@ -200,7 +202,9 @@ function hasRoom(before: Step, after: Step, dot: Dot): boolean {
   return isOwn(before, dot) || isOwn(after, dot) || before.rank + 1 < after.rank;
 }
 
-/** Within the given sublist, extends a neighbour's branch if the dot's actor owns it, and otherwise starts a new branch. */
+/**
+ * Within the given sublist, extends a neighbour's branch if the dot's actor owns it, and otherwise starts a new branch.
+ */
 function stepBetween(
   { parent, side }: Pick<Step, "parent" | "side">,
   before: Step | undefined,
@@ -228,7 +232,9 @@ function isNewerOnBranch(a: Step, b: Step): boolean {
   return isSameBranch(a, b) && counterAt(a) > counterAt(b);
 }
 
-/** Whether the dot may extend a step's branch. Extending a forged step from the actor's future would give a wrong key. */
+/**
+ * Whether the dot may extend a step's branch. Extending a forged step from the actor's future would give a wrong key.
+ */
 function isOwn(step: Step, dot: Dot): boolean {
   return step.owner === dot.actor && counterAt(step) < dot.counter;
 }

@@ -213,10 +213,12 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    * Merges the result of another replica's `delta` or `encode`, and returns whether anything was new. Merging the same
    * bytes again does nothing, and so does merging `undefined`, which `delta` returns if there were no edits.
    *
-   * @param bytes - One update, or an array of them in their order. A whole state, or a catch-up for a replica that was far behind,
-   *   takes a pass over this replica's state. Those in an array share one pass, and one call of each observer.
+   * @param bytes - One update, or an array of them in their order. A whole state, or a catch-up for a replica that was
+   *   far behind, takes a pass over this replica's state. Those in an array share one pass, and one call of each
+   *   observer.
    * @param wallMs - The wall clock. If given, writes with times too far ahead of it are rejected.
-   * @throws CrdtError if an update cannot be merged. It then has no effect, but those before it in an array stay merged.
+   * @throws CrdtError if an update cannot be merged. It then has no effect, but those before it in an array stay
+   *   merged.
    */
   merge(bytes: Uint8Array | readonly Uint8Array[] | undefined, wallMs?: number): boolean {
     if (bytes === undefined) return false;

@@ -1,6 +1,6 @@
 /**
- * Members that restart find their cluster again (gossip-G49), get no old events (gossip-G50, gossip-G51), and are heard by the
- * others (gossip-G52).
+ * Members that restart find their cluster again (gossip-G49), get no old events (gossip-G50, gossip-G51), and are heard
+ * by the others (gossip-G52).
  */
 
 import assert from "node:assert/strict";
@@ -17,10 +17,15 @@ import { lan } from "./swim/config.ts";
 const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 12);
 const NODES = ["a", "b", "c", "d", "e"];
 const NOTHING = new Uint8Array(0);
-/** With these settings, a cluster's first three events and queries push the times of a restarted member out of the window. */
+/**
+ * With these settings, a cluster's first three events and queries push the times of a restarted member out of the
+ * window.
+ */
 const SMALL_WINDOW = { eventBuffer: 2, queryBuffer: 2 };
 
-/** Starts a cluster whose members do what a `SerfAgent` does at its start, and lets it send three events and queries. */
+/**
+ * Starts a cluster whose members do what a `SerfAgent` does at its start, and lets it send three events and queries.
+ */
 function cluster(seed: number, seeds: readonly string[], settings: Partial<SerfConfig> = {}, all = NODES) {
   const heard: string[] = [];
   const simulation = new Simulation<SerfVocabulary, Serf>({
@@ -71,7 +76,10 @@ function everywhere(name: string, nodes: readonly string[]): readonly string[] {
   return nodes.flatMap((node) => [`${node} ${name}`, `${node} ${name}?`]);
 }
 
-/** Restarts the first members of a cluster, among them its seeds, in several ways. Yields each cluster once its lists are full. */
+/**
+ * Restarts the first members of a cluster, among them its seeds, in several ways. Yields each cluster once its lists
+ * are full.
+ */
 function* batchRestarts(seed: number) {
   for (const [seedCount, batchSize, size] of [
     [1, 2, 5],
@@ -102,7 +110,8 @@ function* batchRestarts(seed: number) {
   }
 }
 
-// Now and then a member fetches the Lamport times from one that is still fetching them, and has to wait for a periodic push/pull.
+// Now and then a member fetches the Lamport times from one that is still fetching them, and has to wait for a periodic
+// push/pull.
 test("after at least 98 of 100 batch restarts, a member's events arrive as soon as all member lists are complete", () => {
   const mute: string[] = [];
   let runs = 0;

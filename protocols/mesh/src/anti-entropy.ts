@@ -115,8 +115,8 @@ export class AntiEntropy {
 
   /**
    * Records that `from` has a change which this replica could not apply yet, or on which a published message depends.
-   * What is missing is usually on its way. If it has not come after a short wait, {@link onGapTimer} fetches it, because
-   * under load the digests would take several intervals to show the loss.
+   * What is missing is usually on its way. If it has not come after a short wait, {@link onGapTimer} fetches it,
+   * because under load the digests would take several intervals to show the loss.
    */
   onGap(ctx: Ctx, from: NodeId, dot: Dot): void {
     if (this.gap !== undefined) return;

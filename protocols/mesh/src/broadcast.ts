@@ -75,7 +75,9 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
     });
   }
 
-  /** Sets the members among which the tree chooses its links. SWIM supplies them, so Plumtree's HyParView never runs. */
+  /**
+   * Sets the members among which the tree chooses its links. SWIM supplies them, so Plumtree's HyParView never runs.
+   */
   setNeighbours(addresses: readonly NodeId[]): void {
     this.tree.setNeighbours(addresses);
   }

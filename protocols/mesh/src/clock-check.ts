@@ -13,7 +13,10 @@ export const CLOCK_TOLERANCE_MS = 1000;
 const SAMPLED_MEMBERS = 3;
 
 export class ClockCheck {
-  /** Whether one of the members that answered most recently has a clock far from ours. If so, we cannot compare our timestamps with theirs. */
+  /**
+   * Whether one of the members that answered most recently has a clock far from ours. If so, we cannot compare our
+   * timestamps with theirs.
+   */
   hasSkew = false;
   /**
    * For the members that have answered most recently, by how much our clock is at least ahead of theirs. It is negative

@@ -9,8 +9,8 @@ import type { StateHeader } from "./causal-replica.ts";
 import type { MeshMessage, MeshOutput, MeshRequest, MeshResponse, MeshVocabulary } from "./vocabulary.ts";
 
 /**
- * Simulated members with production settings, whose seeds are the running members, as behind a DNS name. It checks every
- * join: when one succeeds, the member must have what each seed held when it answered in time (mesh-I6).
+ * Simulated members with production settings, whose seeds are the running members, as behind a DNS name. It checks
+ * every join: when one succeeds, the member must have what each seed held when it answered in time (mesh-I6).
  */
 export class Deployment {
   readonly simulation: Simulation<MeshVocabulary, MeshNode>;

@@ -439,7 +439,10 @@ test("in a large mesh, a new member's neighbours know of it one round trip after
   for (const node of mesh.at("late")["membership"].onRings) assert.ok(mesh.at(node).members.has(actor), node);
 });
 
-/** Crashes all but `survivors` members. Returns how long it takes until messages arrive again, and until the lists are right. */
+/**
+ * Crashes all but `survivors` members. Returns how long it takes until messages arrive again, and until the lists are
+ * right.
+ */
 function massCrash(size: number, survivors: number, isRefused: boolean) {
   const nodes = named(size);
   const mesh = new Deployment(nodes);

@@ -2,8 +2,8 @@
  * A _generation_ states which actors have been pruned, in a size that does not grow with their number.
  *
  * An actor is one run of a process, and its name begins with its start time. A generation has a
- * _horizon_. All actors that started up to that time are pruned, except those that the generation lists. Clocks need not agree,
- * because all replicas compare the same names with the same horizon.
+ * _horizon_. All actors that started up to that time are pruned, except those that the generation lists. Clocks need
+ * not agree, because all replicas compare the same names with the same horizon.
  */
 
 import { type Actor, VersionVector } from "@quorate/clocks";

@@ -1,11 +1,11 @@
 /**
  * Decides when a member may leave without taking the last copy of some data with it (mesh-R14).
  *
- * The leaving member tells a few others, its _recipients_, what it holds. That includes other members' writes, because in a
- * rolling update their writers may be gone already. It also includes its last messages, which the other members can then
- * get from the recipient. A recipient fetches what it lacks, and then confirms. From then on the
- * recipient is responsible for the data, and will hand it over in turn. So a member that is itself leaving refuses, or else
- * two members that leave together would each rely on the other.
+ * The leaving member tells a few others, its _recipients_, what it holds. That includes other members' writes, because
+ * in a rolling update their writers may be gone already. It also includes its last messages, which the other members
+ * can then get from the recipient. A recipient fetches what it lacks, and then confirms. From then on the recipient is
+ * responsible for the data, and will hand it over in turn. So a member that is itself leaving refuses, or else two
+ * members that leave together would each rely on the other.
  */
 
 import type { Actor } from "@quorate/clocks";
@@ -80,8 +80,8 @@ export class Handover {
   }
 
   /**
-   * Answers the leaving members, and asks recipients if this member is leaving. Call it after all changes have been passed
-   * to `persist`, so that the write-ahead rule (K4) holds a confirmation back until they are durable.
+   * Answers the leaving members, and asks recipients if this member is leaving. Call it after all changes have been
+   * passed to `persist`, so that the write-ahead rule (K4) holds a confirmation back until they are durable.
    */
   settle(ctx: Ctx, { actor, replica, messaging, membership, hasJoined }: NodeState): void {
     for (const [from, { recipient, held, actor: publisher, published }] of this.incoming) {

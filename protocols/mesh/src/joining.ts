@@ -140,8 +140,8 @@ export class Joining {
   /**
    * Exchanges member lists with the first seed that has answered. In a large mesh, further exchanges are only needed
    * with seeds that are not on that list, because they belong to a group that has started separately.
-   * If data is still lacking after that, and members that a seed has named are unknown, the exchange with that seed must
-   * have failed. Those members probably have its data too, so they come next.
+   * If data is still lacking after that, and members that a seed has named are unknown, the exchange with that seed
+   * must have failed. Those members probably have its data too, so they come next.
    */
   private exchangeLists(ctx: Ctx, membership: Membership): void {
     if (membership.isExchanging) return;

@@ -183,7 +183,10 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
     this.request(ctx, RETRY, { type: "join", addresses: [address], replay: false });
   }
 
-  /** Addresses of up to `count` other members that are alive and match `filter`. Neighbours are preferred, because they are connected already. */
+  /**
+   * Addresses of up to `count` other members that are alive and match `filter`. Neighbours are preferred, because they
+   * are connected already.
+   */
   sample(ctx: Ctx, count: number, filter = (_address: NodeId): boolean => true): readonly NodeId[] {
     const matches = ({ state, address }: MemberRecord): boolean =>
       state === "alive" && address !== ctx.self && filter(address);

@@ -3,11 +3,12 @@
  * Distributed Data and Phoenix Presence. The data is a delta-state CRDT (Almeida, Shoker and Baquero, _Delta state
  * replicated data types_, 2018, §7).
  *
- * - A write changes the local replica at once (`causal-replica.ts`). Its _delta_, here called a change, has a new _dot_ and
- *   names the dots that it replaces. Replicas apply changes in causal order, so a version vector is the whole _causal
- *   context_.
- * - The changes go straight to every member of a small mesh, and over Plumtree (Leitão, Pereira and Rodrigues, _Epidemic
- *   broadcast trees_, 2007) in a large one (`broadcast.ts`). Periodic anti-entropy repairs losses (`anti-entropy.ts`).
+ * - A write changes the local replica at once (`causal-replica.ts`). Its _delta_, here called a change, has a new _dot_
+ *   and names the dots that it replaces. Replicas apply changes in causal order, so a version vector is the whole
+ *   _causal context_.
+ * - The changes go straight to every member of a small mesh, and over Plumtree (Leitão, Pereira and Rodrigues,
+ *   _Epidemic broadcast trees_, 2007) in a large one (`broadcast.ts`). Periodic anti-entropy repairs losses
+ *   (`anti-entropy.ts`).
  * - A new member receives the state in pieces (`state-transfer.ts`), and each replica removes expired entries by its
  *   own clock (`expiry.ts`).
  * - SWIM (Das, Gupta and Motivala, 2002) tracks who is a member (`membership.ts`).

@@ -84,7 +84,10 @@ export class MessageStore {
   private readonly keptBytes: number;
   private bytes = 0;
 
-  /** @param keptBytes - The latest batches of this total size stay until they expire. The buffer may hold up to a third more. */
+  /**
+   * @param keptBytes - The latest batches of this total size stay until they expire. The buffer may hold up to a third
+   *   more.
+   */
   constructor(keptBytes: number) {
     this.keptBytes = keptBytes;
   }

@@ -9,8 +9,8 @@
  *    thus learns of a lost message even if no later one follows it.
  * 3. A member that lacks messages asks the publisher and another member in turn to `resend` them (mesh-R21). All
  *    members keep recent messages, so a message can outlive its publisher.
- * 4. If the messages are no longer kept, the member skips them and reports how many it has `missed`. It tells the publisher too
- *    (mesh-R22).
+ * 4. If the messages are no longer kept, the member skips them and reports how many it has `missed`. It tells the
+ *    publisher too (mesh-R22).
  *
  * A message also waits for its publisher's earlier writes (mesh-R26), so that a subscriber which reads the data finds
  * them. And a member passes over the messages from before its start, however late it finds the mesh (mesh-R27).
@@ -61,7 +61,9 @@ const BATCH_BYTES = 128 << 10;
  * round trip can take seconds, so with answers of a fixed size it would fall ever further behind a busy publisher.
  */
 const RESEND_GROWTH = 4;
-/** Answers stop growing at this size, so that an answer neither fills the connection nor blocks an event loop for long. */
+/**
+ * Answers stop growing at this size, so that an answer neither fills the connection nor blocks an event loop for long.
+ */
 const RESEND_BYTES = 4 << 20;
 /**
  * We remember the last delivered sequence number for this many departed publishers, to recognize late duplicates of
@@ -311,7 +313,9 @@ export class Messaging {
     return dot.counter === 0 || this.replica.hasSeen(dot);
   }
 
-  /** Skips the messages up to the next stored batch. If it is the writes of that batch that never came, skips it too. */
+  /**
+   * Skips the messages up to the next stored batch. If it is the writes of that batch that never came, skips it too.
+   */
   private giveUp(ctx: Ctx, publisher: Actor, stream: Stream): void {
     const blocked = this.store.get(publisher, stream.cursor + 1);
     const next = blocked === undefined ? this.store.firstAfter(publisher, stream.cursor) : lastOf(blocked) + 1;
@@ -319,8 +323,8 @@ export class Messaging {
   }
 
   /**
-   * Stops waiting for the messages up to `last`, which their publisher at the address `from` has dropped. Those that have arrived are
-   * delivered, and the others are reported, here and to the publisher.
+   * Stops waiting for the messages up to `last`, which their publisher at the address `from` has dropped. Those that
+   * have arrived are delivered, and the others are reported, here and to the publisher.
    */
   private skip(ctx: Ctx, from: NodeId, publisher: Actor, last: number): void {
     const stream = this.streamOf(publisher);

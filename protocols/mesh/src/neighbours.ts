@@ -9,9 +9,9 @@
  * logarithmic number of hops, and a join or a leave changes only six members' neighbours.
  *
  * SWIM probes one member at a time, and more slowly after each failed probe. If many members fail together, it would
- * take minutes to get past them on the rings, and the survivors would be cut off from each other. So while any member is
- * suspected, each member runs a _ring probe_ (mesh-R29): it pings all its neighbours at once, and suspects those that do
- * not answer. Behind each run of suspects it pings twice as many further members, so that it crosses a gap in a
+ * take minutes to get past them on the rings, and the survivors would be cut off from each other. So while any member
+ * is suspected, each member runs a _ring probe_ (mesh-R29): it pings all its neighbours at once, and suspects those
+ * that do not answer. Behind each run of suspects it pings twice as many further members, so that it crosses a gap in a
  * logarithmic number of steps.
  */
 
@@ -155,7 +155,8 @@ export class NeighbourSwim extends Swim {
     const from = this.config.name;
     this.pinged.add(node);
     if (!this.silent.has(address)) this.silent.set(address, { member, ticks: 0 });
-    // No probe has the sequence number 0. A suspect hears of the suspicion first, so that its ack carries the refutation.
+    // No probe has the sequence number 0. A suspect hears of the suspicion first, so that its ack carries the
+    // refutation.
     const ping = { type: "ping", seq: 0, node, source: { name: from, address: ctx.self } } as const;
     const parts = state === "alive" ? [ping] : [{ type: "suspect", node, incarnation, from } as const, ping];
     ctx.sendEagerly(address, { type: "packet", parts, checksum: false });

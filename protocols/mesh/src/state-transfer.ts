@@ -110,7 +110,9 @@ export class StateTransfer {
     }
   }
 
-  /** Notes that data has arrived from a member. If that is the sender, its next piece may be queued behind that data. */
+  /**
+   * Notes that data has arrived from a member. If that is the sender, its next piece may be queued behind that data.
+   */
   onHeard(from: NodeId): void {
     if (this.incoming?.from === from) this.incoming.silentTicks = 0;
   }
@@ -123,7 +125,9 @@ export class StateTransfer {
     if (incoming.first?.nonce === piece.nonce) incoming.arrived.set(piece.offset, piece);
   }
 
-  /** Returns the next piece with the header of its state, if it has arrived. Then call {@link advance} or {@link end}. */
+  /**
+   * Returns the next piece with the header of its state, if it has arrived. Then call {@link advance} or {@link end}.
+   */
   takeNext(): { readonly piece: Piece; readonly header: StateHeader } | undefined {
     const { incoming } = this;
     const piece = incoming?.arrived.get(incoming.offset);

@@ -90,7 +90,9 @@ export class Store {
     return this.table.presence.of(actor);
   }
 
-  /** The collections whose names begin with `prefix`, even if all their entries have expired. This looks at every name. */
+  /**
+   * The collections whose names begin with `prefix`, even if all their entries have expired. This looks at every name.
+   */
   collections(prefix: string): Collection[] {
     const found: Collection[] = [];
     for (const collection of this.table.names()) if (collection.startsWith(prefix, 1)) found.push(collection);

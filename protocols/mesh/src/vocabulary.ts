@@ -31,8 +31,9 @@ export interface MeshConfig {
    */
   readonly bufferBytes: number;
   /**
-   * How many bytes of the latest published messages a member keeps at least, in order to send them again. A burst of this size reaches
-   * every member, although the connections drop what they cannot queue. By default it is six times `bufferBytes`.
+   * How many bytes of the latest published messages a member keeps at least, in order to send them again. A burst of
+   * this size reaches every member, although the connections drop what they cannot queue. By default it is six times
+   * `bufferBytes`.
    */
   readonly burstBytes?: number;
   /** Whether the data is persisted. */
@@ -300,7 +301,9 @@ export type MeshOutput =
   | ({ readonly type: "direct"; readonly name: string } & Publication)
   /** This member skips a publisher's next `count` messages, because they are no longer kept. */
   | { readonly type: "missed"; readonly publisher: Actor; readonly count: number }
-  /** The member at this address has skipped `count` of this member's messages, because they were no longer kept here. */
+  /**
+   * The member at this address has skipped `count` of this member's messages, because they were no longer kept here.
+   */
   | { readonly type: "undelivered"; readonly address: NodeId; readonly count: number }
   /** This member's clock is at least this far ahead of most others', or behind them if the number is negative. */
   | { readonly type: "clock"; readonly aheadMs: number }

@@ -21,7 +21,9 @@ export interface CallOptions {
 
 /** The options of every `close` method. */
 export interface CloseOptions {
-  /** The longest time to wait for work that is still in progress, in milliseconds. With 0, `close` does not wait for it. */
+  /**
+   * The longest time to wait for work that is still in progress, in milliseconds. With 0, `close` does not wait for it.
+   */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -115,8 +117,8 @@ export async function atMost(ms: number, promise: Promise<unknown>, timers?: Tim
 }
 
 /**
- * Like `setTimeout`, but a delay that is too long for a timer, such as `Infinity`, never ends. A deadline that has passed
- * gives a negative delay, which counts as 0, because newer versions of Node print a warning for it.
+ * Like `setTimeout`, but a delay that is too long for a timer, such as `Infinity`, never ends. A deadline that has
+ * passed gives a negative delay, which counts as 0, because newer versions of Node print a warning for it.
  */
 export function startTimer(
   ms: number,

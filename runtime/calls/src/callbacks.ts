@@ -1,10 +1,10 @@
 /**
  * How Quorate calls the application's functions (docs/reference/conventions.md).
  *
- * Node passes the values of every `AsyncLocalStorage` on to the timers, sockets and promises that a call creates. We share
- * those between callers, so a listener would inherit the context of whoever began the batch or opened the connection,
- * and its queries would join that caller's transaction. The functions here choose the context instead. They enable no
- * async hooks, and in a browser, which has no such context, they simply make the call.
+ * Node passes the values of every `AsyncLocalStorage` on to the timers, sockets and promises that a call creates. We
+ * share those between callers, so a listener would inherit the context of whoever began the batch or opened the
+ * connection, and its queries would join that caller's transaction. The functions here choose the context instead. They
+ * enable no async hooks, and in a browser, which has no such context, they simply make the call.
  */
 
 import type { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
@@ -20,8 +20,8 @@ const CONTEXT_KEYS = new Set<unknown>(["kResourceStore", "context_frame"]);
 const empty = hooks && emptyResource();
 
 /**
- * The global property for the one storage that keeps its value in {@link detached}. `simulate` sets it, because it must know
- * which host's code is running. It is global because an application's bundle may have its own copy of the client.
+ * The global property for the one storage that keeps its value in {@link detached}. `simulate` sets it, because it must
+ * know which host's code is running. It is global because an application's bundle may have its own copy of the client.
  */
 export const KEPT_STORAGE: unique symbol = Symbol.for("quorate.keptStorage");
 const globals: object & { readonly [KEPT_STORAGE]?: AsyncLocalStorage<unknown> } = globalThis;
@@ -52,8 +52,8 @@ export function withDetached<T extends object>(owner: T, methods: readonly strin
 }
 
 /**
- * Ties a function to the context of the current caller, whoever calls it later. It works like `AsyncResource.bind`, which
- * is too slow to call for each query in Node 20.
+ * Ties a function to the context of the current caller, whoever calls it later. It works like `AsyncResource.bind`,
+ * which is too slow to call for each query in Node 20.
  */
 export function inCallerContext<Args extends unknown[], T>(callback: (...args: Args) => T): (...args: Args) => T {
   if (hooks === undefined) return callback;
@@ -84,7 +84,8 @@ function newResource(): AsyncResource {
 
 /**
  * A new resource inherits the context in which this file is loaded. That is usually empty, but a framework may load a
- * route's modules during its first request. Node has no call that clears a context, so we clear the resource's own fields.
+ * route's modules during its first request. Node has no call that clears a context, so we clear the resource's own
+ * fields.
  */
 function emptyResource(): AsyncResource {
   const resource = newResource();

@@ -33,7 +33,8 @@ export class Connections<R extends Route> {
 
   /**
    * Works like {@link Failover.run}, but passes each attempt an open connection instead of an endpoint.
-   * @param limit - The signal and the timeout of the call that makes this request. Its signal replaces `options.signal`.
+   * @param limit - The signal and the timeout of the call that makes this request. Its signal replaces
+   *   `options.signal`.
    */
   run<T>(attempt: (route: R, leftMs: number) => Promise<T>, options: RunOptions, limit?: Limit): Promise<T> {
     if (limit !== undefined) return this.runWithin(limit, attempt, options);

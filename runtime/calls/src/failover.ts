@@ -52,7 +52,9 @@ interface FailureOptions {
  * An attempt throws this error if its node cannot serve, so that the call fails over. Any other error ends the call.
  */
 export class NodeFailure extends Error {
-  /** `absent`: no process seems to listen. `rejected`: the request had no effect. `unknown`: it may have been executed. */
+  /**
+   * `absent`: no process seems to listen. `rejected`: the request had no effect. `unknown`: it may have been executed.
+   */
   readonly type: "absent" | "rejected" | "unknown";
   readonly isFinal: boolean;
   readonly keepsNode: boolean;

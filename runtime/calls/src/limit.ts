@@ -1,9 +1,9 @@
 /**
  * Applies one call's `signal` and `timeoutMs` to all the requests that the call makes.
  *
- * When the limit is reached, the call rejects at once, and no further request or retry begins. A request that has already
- * left keeps the client's usual timeout. Cutting it short would let one impatient caller close a connection that others
- * share, or keep the client from ever noticing that its node hangs.
+ * When the limit is reached, the call rejects at once, and no further request or retry begins. A request that has
+ * already left keeps the client's usual timeout. Cutting it short would let one impatient caller close a connection
+ * that others share, or keep the client from ever noticing that its node hangs.
  */
 
 import { atMost, CALL_OPTIONS, type CallOptions, cancelled, checkCall, startTimer } from "./call-options.ts";
@@ -30,8 +30,8 @@ const ATTEMPT_STEP_MS = 3000;
 const ATTEMPTS = 3;
 
 /**
- * How long a call that has given up waits until its place in a lock's queue is removed. If the cluster is slower than that,
- * the call rejects, and the removal goes on in the background.
+ * How long a call that has given up waits until its place in a lock's queue is removed. If the cluster is slower than
+ * that, the call rejects, and the removal goes on in the background.
  */
 export const LEAVE_MS = 500;
 
@@ -68,7 +68,9 @@ export class Limit {
   isBusy = false;
   /** Why the last attempt failed, if it did. It becomes the message of a timeout. */
   failure: string | undefined;
-  /** The removal of the call's place in a lock's queue. A listener of {@link signal} sets it, and `run` waits for it. */
+  /**
+   * The removal of the call's place in a lock's queue. A listener of {@link signal} sets it, and `run` waits for it.
+   */
   leaving: Promise<unknown> | undefined;
   private readonly controller = new AbortController();
   private readonly options: LimitOptions;
@@ -161,11 +163,11 @@ export class Limit {
 }
 
 /**
- * Checks a call's options, and runs the call under them. A call without a signal or a timeout gets no `Limit`, so that it
- * costs nothing.
+ * Checks a call's options, and runs the call under them. A call without a signal or a timeout gets no `Limit`, so that
+ * it costs nothing.
  * @param known - The names of all the call's options.
- * @throws TypeError or RangeError for a wrong option, or QuorateError `cancelled`. It throws directly, so call it from an
- *   async function.
+ * @throws TypeError or RangeError for a wrong option, or QuorateError `cancelled`. It throws directly, so call it from
+ *   an async function.
  */
 export function limited<T>(
   options: CallOptions | undefined,
@@ -185,8 +187,8 @@ export function requestMs(clientMs: number, limit: Limit | undefined): number {
 }
 
 /**
- * Returns how long one attempt waits for its answer. A request that is safe to repeat gets only a share of its timeout, so
- * that there is time to try another node if this one hangs.
+ * Returns how long one attempt waits for its answer. A request that is safe to repeat gets only a share of its timeout,
+ * so that there is time to try another node if this one hangs.
  * @param attempt - The attempt's number, counted from 1.
  */
 export function attemptMs(timeoutMs: number, leftMs: number, mayRepeat: boolean, attempt: number): number {

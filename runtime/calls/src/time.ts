@@ -1,6 +1,9 @@
 /** An abortable sleep, and exponential backoff between retries. */
 
-/** Timers to use in place of the real ones, to which the package's build binds `setTimeout`. With `globalThis`, a test can fake them. */
+/**
+ * Timers to use in place of the real ones, to which the package's build binds `setTimeout`. With `globalThis`, a test
+ * can fake them.
+ */
 export type Timers = Pick<typeof globalThis, "setTimeout" | "clearTimeout">;
 
 export interface PauseOptions {

@@ -1,6 +1,6 @@
 /**
- * The contents of a PEM file, as a string or as the `Buffer` that `readFileSync` returns. The type does not name `Buffer`,
- * because projects for browsers compile without Node's types.
+ * The contents of a PEM file, as a string or as the `Buffer` that `readFileSync` returns. The type does not name
+ * `Buffer`, because projects for browsers compile without Node's types.
  */
 type Pem =
   | string

@@ -411,7 +411,8 @@ function compare(a: string, b: string): number {
 }
 
 /**
- * Returns a value as JSON text. A replica's version is the one class that may occur in it, because `encode` takes its JSON form too.
+ * Returns a value as JSON text. A replica's version is the one class that may occur in it, because `encode` takes its
+ * JSON form too.
  * @throws TypeError if JSON would change the value in another way. The message begins with `name`.
  */
 export function jsonOf(value: unknown, name: string): string {

@@ -8,7 +8,9 @@ export type MeshReason =
   | "unreachable"
   /** A name already has data of another type (`refused`). */
   | "wrongType"
-  /** Too few replicas have confirmed the writes in time. The writes are kept, and may still reach them (`unavailable`). */
+  /**
+   * Too few replicas have confirmed the writes in time. The writes are kept, and may still reach them (`unavailable`).
+   */
   | "timeout"
   /** The other members have dropped (pruned) this member, and its writes may be lost (`lost`). */
   | "pruned"

@@ -87,7 +87,8 @@ export class LocalMember {
   }
 
   /**
-   * Recovers from disk, listens and starts the protocol. Call {@link updateSeeds} next. If this throws, call {@link stop} to release what was opened.
+   * Recovers from disk, listens and starts the protocol. Call {@link updateSeeds} next. If this throws, call
+   * {@link stop} to release what was opened.
    */
   async start(): Promise<void> {
     const { settings, events } = this;

@@ -64,7 +64,8 @@ export interface MeshEvents {
   update: [member: Member];
   /**
    * This many published messages, of any topics, will never reach this member, because it was cut off for longer than
-   * the others keep them, or because a burst has exceeded `burstBytes`. Reload whatever the messages keep up to date. Without a listener, this is logged as a warning.
+   * the others keep them, or because a burst has exceeded `burstBytes`. Reload whatever the messages keep up to date.
+   * Without a listener, this is logged as a warning.
    */
   missed: [count: number];
   /**
@@ -150,13 +151,14 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
    * Starts a member. It resolves once each seed has answered or failed, and the member has all data that those seeds
    * held when they answered. It warns about the seeds that have failed, and keeps trying them. If none answers, it
    * starts alone.
-   * @typeParam Messages - The type of each topic's messages, such as `{ news: { title: string } }`. The compiler then checks
-   *   `publish` and `subscribe`. Nothing is checked at run time. By default, any topic is allowed, and messages are `unknown`.
+   * @typeParam Messages - The type of each topic's messages, such as `{ news: { title: string } }`. The compiler then
+   *   checks `publish` and `subscribe`. Nothing is checked at run time. By default, any topic is allowed, and messages
+   *   are `unknown`.
    * @throws TypeError or RangeError for invalid options. MeshError `wrongSecret` if a seed has another secret, or
-   *   `unreachable` if a seed that this member reaches cannot connect back to it, and no running member has answered. QuorateError
-   *   `address` if the port is in use, `storage` if `dataDir` cannot be used, `unavailable` if the data has not arrived
-   *   within `timeoutMs` (by default 30 s), or `cancelled`.
-   *   The port and the directory are then free again.
+   *   `unreachable` if a seed that this member reaches cannot connect back to it, and no running member has answered.
+   *   QuorateError `address` if the port is in use, `storage` if `dataDir` cannot be used, `unavailable` if the data
+   *   has not arrived within `timeoutMs` (by default 30 s), or `cancelled`. The port and the directory are then free
+   *   again.
    * @example
    * const first = await Mesh.join({ name: "a", listen: "127.0.0.1:0" });
    * const second = await Mesh.join({ name: "b", listen: "127.0.0.1:0", seeds: [first.address] });
@@ -187,7 +189,8 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
 
   /**
    * The `host:port` at which other members reach this one. They can use it as a seed. If this member has started alone,
-   * and neither its options nor its seeds name its address, the host may change once, when it first meets another member.
+   * and neither its options nor its seeds name its address, the host may change once, when it first meets another
+   * member.
    */
   get address(): string {
     return this.member.address;
@@ -200,7 +203,8 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
 
   /**
    * Replaces this member's tags. The other members get an `update` event, usually within a second.
-   * @throws TypeError if a value is not a string; RangeError if the tags are too large; MeshError `closed` after `close`.
+   * @throws TypeError if a value is not a string; RangeError if the tags are too large; MeshError `closed` after
+   *   `close`.
    * @example
    * mesh.setTags({ role: "worker", state: "draining" });
    */
@@ -239,11 +243,13 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
    *
    * Each subscriber receives this member's messages in order and at most once, and only after this member's earlier
    * writes have reached the subscriber's member. Lost messages are sent again for up to a
-   * minute, as far as they fit into `burstBytes`. A member that still lacks them then gets the `missed` event, and this one logs a
-   * warning with the reason `undelivered`. If this process crashes right after the call,
-   * the message may reach nobody.
-   * @param message - A JSON value or a `Uint8Array`, of up to 512 KiB. A replica's `version` counts as JSON, and arrives as a plain object.
-   * @throws TypeError for a value that JSON would change; RangeError if it is too large; MeshError `closed` after `close`.
+   * minute, as far as they fit into `burstBytes`. A member that still lacks them then gets the `missed` event, and this
+   * one logs a warning with the reason `undelivered`. If this process crashes right after the call, the message may
+   * reach nobody.
+   * @param message - A JSON value or a `Uint8Array`, of up to 512 KiB. A replica's `version` counts as JSON, and
+   *   arrives as a plain object.
+   * @throws TypeError for a value that JSON would change; RangeError if it is too large; MeshError `closed` after
+   *   `close`.
    * @example
    * mesh.publish("invalidate", { key: "user/7" });
    */
@@ -341,9 +347,9 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
    * Resolves when `replicas` members, including this one, have all of this member's earlier writes. Members with a
    * `dataDir` count once the writes are on their disk.
    * @param options - `timeoutMs` defaults to that of `join`, or else to 10 seconds.
-   * @throws MeshError `timeout` (with the code `unavailable`) if too few members have confirmed in time, `pruned` if this member
-   *   was absent for too long, or `closed`. QuorateError `cancelled` if the signal aborts. The writes are not undone and may
-   *   still reach the others, so the `outcome` is `unknown` once the wait has begun.
+   * @throws MeshError `timeout` (with the code `unavailable`) if too few members have confirmed in time, `pruned` if
+   *   this member was absent for too long, or `closed`. QuorateError `cancelled` if the signal aborts. The writes are
+   *   not undone and may still reach the others, so the `outcome` is `unknown` once the wait has begun.
    * @example
    * mesh.set("revoked").add(token);
    * await mesh.replicated(3);
@@ -365,10 +371,11 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
   }
 
   /**
-   * Waits until a member that stays has all of this member's data and messages. It then ends this member's presence, leaves the mesh,
-   * and releases the port and the directory. Later writes throw, but the local data can still be read.
+   * Waits until a member that stays has all of this member's data and messages. It then ends this member's presence,
+   * leaves the mesh, and releases the port and the directory. Later writes throw, but the local data can still be read.
    * @param options - If no member has taken the data over within `timeoutMs`, by default 5 s, a warning with the reason
-   *   `lastCopy` is logged. If no time is left to say goodbye, the others notice the member's absence as they do after a crash.
+   *   `lastCopy` is logged. If no time is left to say goodbye, the others notice the member's absence as they do after
+   *   a crash.
    * @throws QuorateError `storage` if the data directory cannot be closed. An unreachable member is no error.
    * @example
    * process.on("SIGTERM", () => mesh.close());
@@ -480,7 +487,9 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
     this.later(() => this.announce("change", { type, name, keys }));
   }
 
-  /** Works like `emit`, but calls each listener through `notify`, so that one that throws keeps no other from running. */
+  /**
+   * Works like `emit`, but calls each listener through `notify`, so that one that throws keeps no other from running.
+   */
   private announce<Name extends keyof MeshEvents>(event: Name, ...values: MeshEvents[Name]): boolean {
     const listeners = (this as EventEmitter).rawListeners(event);
     for (const listener of listeners)

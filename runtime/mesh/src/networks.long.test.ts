@@ -166,7 +166,8 @@ describe("members on two hosts", { skip, concurrency: 3 }, () => {
   test("a seed that cannot connect back causes only a warning if a running member has answered", async (t) => {
     const { ips, list, shell, start, expectMesh } = await twoHosts(t, PLATFORMS.ECS);
     shell(1, "ip rule add to 10.0.0.2 ipproto tcp dport 7000 prohibit");
-    // The seeds form their mesh first. If they met only through the newcomer, timing would decide how much data it joins with.
+    // The seeds form their mesh first. If they met only through the newcomer, timing would decide how much data it
+    // joins with.
     list(...ips);
     await expectMesh(start(1), start(2));
     const third = start(2, { name: "web-3", listen: "[::]:7000", seeds: ["10.0.0.1", "10.0.0.2"] });

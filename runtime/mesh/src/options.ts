@@ -14,7 +14,8 @@ export interface MeshOptions extends CallOptions {
   readonly tags?: Tags | undefined;
   /**
    * The `host:port` to listen on. The default port is 7946, and port 0 chooses a free one, which `address` shows. The
-   * default host is `[::]` if there is a `secret`, which means all interfaces in IPv4 and IPv6, and 127.0.0.1 otherwise.
+   * default host is `[::]` if there is a `secret`, which means all interfaces in IPv4 and IPv6, and 127.0.0.1
+   * otherwise.
    */
   readonly listen?: string | undefined;
   /**
@@ -31,8 +32,9 @@ export interface MeshOptions extends CallOptions {
   readonly secret?: string | readonly string[] | undefined;
   /**
    * The address at which other members reach this one, as `host` or `host:port`. It defaults to `listen`. If
-   * that has a wildcard, the member learns its address from how it reaches its seeds, or takes 127.0.0.1 if all seeds are
-   * loopback addresses. Set it if the others have to connect through NAT or a mapped port, or come from several networks.
+   * that has a wildcard, the member learns its address from how it reaches its seeds, or takes 127.0.0.1 if all seeds
+   * are loopback addresses. Set it if the others have to connect through NAT or a mapped port, or come from several
+   * networks.
    */
   readonly advertise?: string | undefined;
   /**
@@ -46,8 +48,9 @@ export interface MeshOptions extends CallOptions {
    */
   readonly pruneAfterMs?: number | undefined;
   /**
-   * The largest burst of published messages that arrives whole, in bytes, with 128 added for each message. The default is 96 MiB. Every
-   * member keeps the last minute's messages up to this size, and at times a third more, so give all members the same value.
+   * The largest burst of published messages that arrives whole, in bytes, with 128 added for each message. The default
+   * is 96 MiB. Every member keeps the last minute's messages up to this size, and at times a third more, so give all
+   * members the same value.
    */
   readonly burstBytes?: number | undefined;
   /**

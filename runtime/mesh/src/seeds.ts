@@ -11,7 +11,9 @@ import { connectFault, formatAddress, isLoopback, parseAddress, resolver } from 
 import type { Warning } from "./errors.ts";
 
 export interface ResolvedSeeds {
-  /** `host:port` of each address. A name that does not resolve is listed as it is, so that its failure gets reported. */
+  /**
+   * `host:port` of each address. A name that does not resolve is listed as it is, so that its failure gets reported.
+   */
   readonly addresses: readonly string[];
   /** For each seed whose name does not resolve, the reason why. */
   readonly faults: ReadonlyMap<string, string>;

@@ -6,9 +6,9 @@
  * there is something to send and closed when idle. The protocol keeps to a few stable neighbours, so a member at rest
  * has four connections for each: at most 60 in a mesh of 16 members, and about 24 in any larger one.
  *
- * The only bytes that travel back are _receipts_: a line of text for each `hello` of a joining member, which says how the
- * seed's own connection to that member is faring. Without them, a member that nobody can reach would take its seeds for
- * dead, and start without their data.
+ * The only bytes that travel back are _receipts_: a line of text for each `hello` of a joining member, which says how
+ * the seed's own connection to that member is faring. Without them, a member that nobody can reach would take its seeds
+ * for dead, and start without their data.
  *
  * The failure detector's messages have connections of their own. TCP delivers in order, so on a shared connection a
  * ping would wait for all the data in front of it, also in the kernel's buffers, where we could not overtake it.
@@ -57,9 +57,9 @@ export interface TransportEvents {
 }
 
 /**
- * The version of the mesh's messages, including those of the Socket.IO adapter. Members whose versions differ by one work together, as
- * they must during a rolling deployment. So never change a message, and add one in two steps: version N understands it, and only N + 1
- * sends it (mesh-R30).
+ * The version of the mesh's messages, including those of the Socket.IO adapter. Members whose versions differ by one
+ * work together, as they must during a rolling deployment. So never change a message, and add one in two steps: version
+ * N understands it, and only N + 1 sends it (mesh-R30).
  */
 const VERSION = 6;
 /** The first message of a connection. Its layout must stay the same in all versions. */
@@ -78,8 +78,8 @@ const IDLE_MS = 30_000;
 /** The size limit for a message. It is large because a message may contain the whole state. */
 const FRAME_BYTES = 256 << 20;
 /**
- * Messages to a member are dropped while more than this many bytes are unsent. The protocols repair that (K3). A larger burst thus
- * waits once, in the buffer of recent messages, and not in a queue for each member.
+ * Messages to a member are dropped while more than this many bytes are unsent. The protocols repair that (K3). A larger
+ * burst thus waits once, in the buffer of recent messages, and not in a queue for each member.
  */
 const UNSENT_BYTES = 32 << 20;
 /**
@@ -167,7 +167,9 @@ export class Transport {
     if (host !== undefined) this.learn(host);
   }
 
-  /** Returns why a seed cannot connect back to this member, if it has sent enough receipts to show that it is running. */
+  /**
+   * Returns why a seed cannot connect back to this member, if it has sent enough receipts to show that it is running.
+   */
   connectBackFault(seed: NodeId): string | undefined {
     const link = this.dataLinks.get(seed);
     return link !== undefined && link.receipts >= RECEIPTS ? link.receipt : undefined;
@@ -186,7 +188,10 @@ export class Transport {
     await this.port.close();
   }
 
-  /** Fixes this member's address, given a `host` at which others reach it. A loopback address would be of no use to other machines. */
+  /**
+   * Fixes this member's address, given a `host` at which others reach it. A loopback address would be of no use to
+   * other machines.
+   */
   private learn(host: string): void {
     if (!this.isProvisional || host === "" || isLoopback(host)) return;
     this.isProvisional = false;
@@ -293,7 +298,8 @@ export class Transport {
     );
     this.learn(unmapped(socket.localAddress));
     // Once another member has connected, our address is final, because that member will pass it on to others. This also
-    // holds after a connection over loopback, which `learn` ignores: the provisional address then becomes the final one.
+    // holds after a connection over loopback, which `learn` ignores: the provisional address then becomes the final
+    // one.
     if (address !== this.address) this.isProvisional = false;
     return address;
   }

@@ -51,7 +51,9 @@ export interface ServerUrl extends Address {
   readonly isSecure: boolean;
 }
 
-/** Reads `http://host:port` and `unix://path`, or with TLS `https` and `unixs`. Returns undefined for any other text. */
+/**
+ * Reads `http://host:port` and `unix://path`, or with TLS `https` and `unixs`. Returns undefined for any other text.
+ */
 export function parseUrl(text: string): ServerUrl | undefined {
   const [, scheme, secure, rest = ""] = /^(http|unix)(s?):\/\/(.+?)\/?$/.exec(text) ?? [];
   const address = scheme === "unix" ? socketAddress(rest) : parseAddress(rest);

@@ -1,4 +1,6 @@
-/** Locates the files of the package that a program does not import: worker threads, the command, the web pages and lmdb. */
+/**
+ * Locates the files of the package that a program does not import: worker threads, the command, the web pages and lmdb.
+ */
 
 import { fileURLToPath } from "node:url";
 

@@ -115,7 +115,10 @@ export class FramedConnection<Frame> {
     return this.out.length + this.connection.socket.writableLength;
   }
 
-  /** Number of bytes that have been read from the connection, including those of an incomplete frame, after any decryption. */
+  /**
+   * Number of bytes that have been read from the connection, including those of an incomplete frame, after any
+   * decryption.
+   */
   get readBytes(): number {
     return this.connection.socket.bytesRead;
   }

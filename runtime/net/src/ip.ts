@@ -13,7 +13,8 @@ export type IpAddress = ipaddr.IPv4 | ipaddr.IPv6;
  * Parses an IPv4 or IPv6 address, and returns undefined for any other text. A zone such as `%eth0` is dropped.
  *
  * Use this instead of the library's own parser, which differs from the operating system's in three ways. It accepts
- * `10.1` and `0x7f.0.0.1`, it rejects zones such as `%br-0` and `%eth0.5`, and it reads `::1.2.3.4` as `::ffff:1.2.3.4`.
+ * `10.1` and `0x7f.0.0.1`, it rejects zones such as `%br-0` and `%eth0.5`, and it reads `::1.2.3.4` as
+ * `::ffff:1.2.3.4`.
  */
 export function parseIp(text: string): IpAddress | undefined {
   const bare = text.includes(":") ? text.replace(/%.*/, "").replace(/^::(?=\d+\.)/, "::0:") : text;

@@ -1,16 +1,17 @@
 /**
- * Turns host names into addresses for every connection that we open: between members, from our clients, and in the mesh.
+ * Turns host names into addresses for every connection that we open: between members, from our clients, and in the
+ * mesh.
  *
- * Name servers can be slow, unreachable or out of date, and a name can have several addresses of which only one is right.
- * `net.connect` alone copes with none of this: it starts a new look-up for each attempt, and always prefers the same address.
- * The resolver adds four things.
+ * Name servers can be slow, unreachable or out of date, and a name can have several addresses of which only one is
+ * right. `net.connect` alone copes with none of this: it starts a new look-up for each attempt, and always prefers the
+ * same address. The resolver adds four things.
  *
- * - Only one look-up runs for each name, however many attempts wait for it. A look-up occupies a thread of libuv's pool,
- *   which also syncs our log, and cannot be cancelled. libuv gives look-ups at most half of the pool and queues the others,
- *   so a look-up for each attempt would build a queue in which no answer ever arrives in time.
+ * - Only one look-up runs for each name, however many attempts wait for it. A look-up occupies a thread of libuv's
+ *   pool, which also syncs our log, and cannot be cancelled. libuv gives look-ups at most half of the pool and queues
+ *   the others, so a look-up for each attempt would build a queue in which no answer ever arrives in time.
  * - The last answer is kept. It is used while a new look-up is slow or fails.
- * - An attempt tries the addresses one after the other until one accepts the connection. If that turns out to be the wrong
- *   server, the next attempt begins with another address.
+ * - An attempt tries the addresses one after the other until one accepts the connection. If that turns out to be the
+ *   wrong server, the next attempt begins with another address.
  * - The timeout of a handshake starts when the look-up has ended.
  *
  * Look-ups use the system's `getaddrinfo`, so that `/etc/hosts`, search domains and mDNS work as in other programs.

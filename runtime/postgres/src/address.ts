@@ -1,4 +1,7 @@
-/** Reads the forms in which a user can name a PostgreSQL database. No error repeats the address, because it may contain a password. */
+/**
+ * Reads the forms in which a user can name a PostgreSQL database. No error repeats the address, because it may contain
+ * a password.
+ */
 
 import type { ClientTls } from "@quorate/calls";
 import { formatAddress, parseAddress } from "@quorate/net";
@@ -37,7 +40,10 @@ interface Login {
 }
 
 const PORT = 5432;
-/** Splits a URL into its beginning with the login, its hosts, and the rest. An `@` in the database's name is the sign of a raw password. */
+/**
+ * Splits a URL into its beginning with the login, its hosts, and the rest. An `@` in the database's name is the sign of
+ * a raw password.
+ */
 const PARTS = /^(postgres(?:ql)?:\/\/(?:[^/?#]*@)?)([^/?#]*)(\/[^?#@]*(?:\?[^#]*)?|\?[^#@]*|)$/;
 const INVALID =
   "the address is not of the form postgres://USER:PASSWORD@HOST:PORT/DATABASE; special characters in the password must be percent-encoded";
@@ -51,8 +57,8 @@ export function isPool(value: unknown): value is PostgresPool {
 }
 
 /**
- * Returns the servers that an address names. A primary and its standbys can be given as several hosts in one URL, or as several URLs.
- * A bare `HOST:PORT` in an array takes everything else from the first URL.
+ * Returns the servers that an address names. A primary and its standbys can be given as several hosts in one URL, or as
+ * several URLs. A bare `HOST:PORT` in an array takes everything else from the first URL.
  * @throws TypeError if the address is invalid.
  */
 export function serversAt(address: string | readonly string[] | PostgresPool): readonly Server[] {
@@ -83,7 +89,8 @@ export function withLogin(server: Server, { user, password, tls }: Login): Serve
   // `pg` lets the URL override its other options.
   if (user !== undefined) url.searchParams.set("user", user);
   if (password !== undefined) url.searchParams.set("password", password);
-  // Managed services hand out addresses that demand TLS. The option meets that demand, because it always verifies the server.
+  // Managed services hand out addresses that demand TLS. The option meets that demand, because it always verifies the
+  // server.
   if (tls !== undefined && /^(require|verify-ca|verify-full)$/.test(url.searchParams.get("sslmode") ?? ""))
     url.searchParams.delete("sslmode");
   const conflicting = [...url.searchParams.keys()].find((name) => /^ssl(mode|cert|key|rootcert)?$/.test(name));
@@ -98,9 +105,10 @@ function serverOfUrl(url: URL, tls?: ClientTls): Server {
 }
 
 /**
- * Takes a pool's settings, but none of its connections. Otherwise a full pool would keep leases from being renewed, and transactions that
- * wait for a lock could occupy the connection that its holder needs. The pool's `connect` listeners are not run, because nobody awaits their
- * queries, so closing a connection under one would end the process with an unhandled rejection.
+ * Takes a pool's settings, but none of its connections. Otherwise a full pool would keep leases from being renewed, and
+ * transactions that wait for a lock could occupy the connection that its holder needs. The pool's `connect` listeners
+ * are not run, because nobody awaits their queries, so closing a connection under one would end the process with an
+ * unhandled rejection.
  */
 function serverOfPool(pool: PostgresPool): Server {
   const options: Settings = pool.options;

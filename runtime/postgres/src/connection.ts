@@ -1,6 +1,6 @@
 /**
- * One connection to PostgreSQL, on which every wait has a timeout. The socket never keeps the process alive. Only the timer of a
- * wait does, unless that wait is in the background.
+ * One connection to PostgreSQL, on which every wait has a timeout. The socket never keeps the process alive. Only the
+ * timer of a wait does, unless that wait is in the background.
  */
 
 import { detached, LONGEST_TIMER_MS, QuorateError } from "@quorate/calls";
@@ -50,7 +50,8 @@ export class Connection {
     this.client = new driver.Client({ ...(server.settings() as pg.ClientConfig), ...own });
     this.client.on("error", (error) => this.close(error));
     this.client.on("notice", ({ routine, message }) => {
-      // If somebody cancels a commit's wait for the synchronous standby, PostgreSQL reports success, with only this warning.
+      // If somebody cancels a commit's wait for the synchronous standby, PostgreSQL reports success, with only this
+      // warning.
       if (routine === "SyncRepWaitForLSN") this.close(new Error(message));
     });
   }
@@ -74,8 +75,9 @@ export class Connection {
   }
 
   /**
-   * Runs the statement `first`, and then one with a parameter, as one transaction. All messages go out in one write, so the server needs
-   * no further round trip to commit. `pg` has no call for that, because it ends each query with a Sync message, which commits.
+   * Runs the statement `first`, and then one with a parameter, as one transaction. All messages go out in one write, so
+   * the server needs no further round trip to commit. `pg` has no call for that, because it ends each query with a Sync
+   * message, which commits.
    */
   async queryAfter(first: string, text: string, parameter: string, wait: Wait): Promise<string | undefined> {
     const config = { text, values: [parameter], rowMode: "array", types: AS_TEXT };
@@ -97,14 +99,18 @@ export class Connection {
     return valueOf(await this.within(wait, answer));
   }
 
-  /** Subscribes to a channel. The server delivers its notifications only between two transactions of this connection. */
+  /**
+   * Subscribes to a channel. The server delivers its notifications only between two transactions of this connection.
+   */
   async listen(channel: string, onNotification: (payload: string) => void, wait: Wait): Promise<void> {
     this.client.on("notification", ({ payload = "" }) => onNotification(payload));
     await this.query(`LISTEN ${channel}`, wait);
     this.isListening = true;
   }
 
-  /** Closes the socket without waiting for the server. It never cancels a statement, which may therefore still commit. */
+  /**
+   * Closes the socket without waiting for the server. It never cancels a statement, which may therefore still commit.
+   */
   close(reason: Error = new Error("the connection was closed")): void {
     if (this.isClosed) return;
     this.isClosed = true;

@@ -1,14 +1,15 @@
 /**
  * Runs transactions on the primary of a PostgreSQL database, directly or through a pooler.
  *
- * Each transaction is one plain text in one message, so none stays open while this process is frozen, and no state lives in a
- * connection. The text begins with `SET TRANSACTION`, which makes it independent of the database's default isolation level, and keeps
- * Pgpool-II from sending it to a standby. A statement with a parameter takes several messages, which go out in one write.
+ * Each transaction is one plain text in one message, so none stays open while this process is frozen, and no state
+ * lives in a connection. The text begins with `SET TRANSACTION`, which makes it independent of the database's default
+ * isolation level, and keeps Pgpool-II from sending it to a standby. A statement with a parameter takes several
+ * messages, which go out in one write.
  *
- * Queries and notifications share one connection (pool.ts). So that a slow statement cannot cost a lock, the server cancels it before
- * the next renewal is late. It is then repeated without that limit, if a second connection has proven to work beside it. We use
- * `statement_timeout` for this, and never a cancel request, because that would also end a commit's wait for the synchronous standby,
- * and show other clients a write that a failover can still lose.
+ * Queries and notifications share one connection (pool.ts). So that a slow statement cannot cost a lock, the server
+ * cancels it before the next renewal is late. It is then repeated without that limit, if a second connection has proven
+ * to work beside it. We use `statement_timeout` for this, and never a cancel request, because that would also end a
+ * commit's wait for the synchronous standby, and show other clients a write that a failover can still lose.
  */
 
 import {
@@ -37,9 +38,15 @@ export interface QueryOptions extends Pick<RunOptions, "effect" | "isBackground"
   readonly limit?: Limit | undefined;
   /** Replaces the database's timeout. */
   readonly timeoutMs?: number;
-  /** Urgent queries, such as renewals, wait behind at most one other statement. They try each server only once. Send one at a time. */
+  /**
+   * Urgent queries, such as renewals, wait behind at most one other statement. They try each server only once. Send one
+   * at a time.
+   */
   readonly isUrgent?: boolean;
-  /** The value of `$1` in a single statement. Use it for private data, because PostgreSQL logs the text of a statement that fails. */
+  /**
+   * The value of `$1` in a single statement. Use it for private data, because PostgreSQL logs the text of a statement
+   * that fails.
+   */
   readonly parameter?: string | undefined;
   /** Called just before each attempt is sent. */
   readonly onSend?: () => void;
@@ -53,14 +60,17 @@ interface Query {
   readonly waitOf: (mayRepeat: boolean) => Wait;
   /** Whether the server has cancelled an attempt because of its time limit. */
   wasCancelled: boolean;
-  /** Whether a second connection was served while the last attempt ran. Behind a pooler, a successful login would not prove that. */
+  /**
+   * Whether a second connection was served while the last attempt ran. Behind a pooler, a successful login would not
+   * prove that.
+   */
   hadSecondConnection: boolean;
 }
 
 const SET_TRANSACTION = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED";
 /**
- * Takes the place of {@link SET_TRANSACTION} before a statement with a parameter, where PostgreSQL would answer `SET TRANSACTION`
- * with a warning.
+ * Takes the place of {@link SET_TRANSACTION} before a statement with a parameter, where PostgreSQL would answer
+ * `SET TRANSACTION` with a warning.
  */
 const SET_ISOLATION = "SET transaction_isolation = 'read committed'";
 /** How many queries are under way at once, besides an urgent one. Those that pause before a retry count too. */
@@ -68,9 +78,14 @@ const MAX_QUERIES = 3;
 const SIZE: PoolSize = { connections: 2, slowMs: 250 };
 /** The longest time limit of a first attempt. It is short, because a statement that exceeds it has to start again. */
 const FIRST_LIMIT_MS = 1000;
-/** How long we wait for the server to report that it has cancelled a statement. Giving up costs the connection, which locks may need. */
+/**
+ * How long we wait for the server to report that it has cancelled a statement. Giving up costs the connection, which
+ * locks may need.
+ */
 const CANCEL_GRACE_MS = 1000;
-/** An unused listening connection is tested at this interval, because nothing else would reveal that it is half-open. */
+/**
+ * An unused listening connection is tested at this interval, because nothing else would reveal that it is half-open.
+ */
 const HEARTBEAT_MS = 30_000;
 const PROBE_WAIT = { timeoutMs: 10_000, isBackground: true };
 /** The SQLSTATEs of a missing schema, table or function, and of tables that need an upgrade. */
@@ -80,8 +95,8 @@ const CANCELLED = "57014";
 
 export class Database {
   /**
-   * Returns for how many milliseconds other statements may keep an urgent query waiting, or Infinity while nothing is at stake.
-   * Statements with a `parameter` ignore it.
+   * Returns for how many milliseconds other statements may keep an urgent query waiting, or Infinity while nothing is
+   * at stake. Statements with a `parameter` ignore it.
    */
   maxUrgentWaitMs = (): number => Infinity;
   private readonly tables: Tables;
@@ -91,7 +106,10 @@ export class Database {
   /** All connections, including those that are still logging in. */
   private readonly connections = new Set<Connection>();
   private readonly pools = new Map<string, Pool>();
-  /** Whether a query has succeeded. Tables that are missing or outdated after that may be in the middle of a restore, which changing them would break. */
+  /**
+   * Whether a query has succeeded. Tables that are missing or outdated after that may be in the middle of a restore,
+   * which changing them would break.
+   */
   private hasSeenTables = false;
   /** The pool of the server that has last answered a query, and when, on the clock of `performance.now`. */
   private answered: { readonly pool: Pool; readonly at: number } | undefined;
@@ -124,7 +142,8 @@ export class Database {
 
   /**
    * Runs statements as one transaction, and returns the first value that the last of them has selected, as text.
-   * @throws QuorateError `unavailable`, whose `outcome` says whether the transaction may have committed, `refused` or `closed`.
+   * @throws QuorateError `unavailable`, whose `outcome` says whether the transaction may have committed, `refused` or
+   *   `closed`.
    */
   async query(statements: string, options: QueryOptions): Promise<string | undefined> {
     const { effect, limit, isUrgent = false, isBackground = false } = options;
@@ -167,8 +186,10 @@ export class Database {
   }
 
   /**
-   * Listens to a channel until `close`, which keeps a connection open. Behind a pooler it does nothing. Call it only once.
-   * @param onHint - Gets each notification's payload. It is called without one whenever notifications may have been missed.
+   * Listens to a channel until `close`, which keeps a connection open. Behind a pooler it does nothing. Call it only
+   * once.
+   * @param onHint - Gets each notification's payload. It is called without one whenever notifications may have been
+   *   missed.
    */
   listen(channel: string, onHint: (payload?: string) => void): void {
     this.subscription = { channel, onHint };
@@ -197,8 +218,8 @@ export class Database {
   }
 
   /**
-   * Goes back to the server that has last answered, if a connection to it is ready. Another query may have left that server only
-   * because a second connection or its login has failed, which must not cost the client its locks.
+   * Goes back to the server that has last answered, if a connection to it is ready. Another query may have left that
+   * server only because a second connection or its login has failed, which must not cost the client its locks.
    */
   private returnToPrimary(): void {
     const { failover } = this;
@@ -286,7 +307,8 @@ export class Database {
     const failure = queryFailure(endpoint, error);
     if (failure instanceof NodeFailure && !failure.keepsNode) {
       connection.close();
-      // After a failover, the other connections lead to the wrong server too. But locks may depend on one, and will find that out.
+      // After a failover, the other connections lead to the wrong server too. But locks may depend on one, and will
+      // find that out.
       if (this.maxUrgentWaitMs() === Infinity) pool.closeIdle();
     }
     return failure;
@@ -302,15 +324,15 @@ export class Database {
   }
 
   /**
-   * Sends a trivial statement, and makes its connection listen if we want notifications. Resolves to whether the server has answered.
-   * A failure needs no report, because the queries meet the same problem.
+   * Sends a trivial statement, and makes its connection listen if we want notifications. Resolves to whether the server
+   * has answered. A failure needs no report, because the queries meet the same problem.
    */
   private async probe(pool: Pool): Promise<boolean> {
     let connection: Connection | undefined;
     try {
       connection = await pool.acquire({ isUrgent: false }, PROBE_WAIT);
-      // A pooler would accept LISTEN, but deliver the notifications to whoever borrows the server's connection next. It gives itself
-      // away by inventing the process id that the login reports.
+      // A pooler would accept LISTEN, but deliver the notifications to whoever borrows the server's connection next. It
+      // gives itself away by inventing the process id that the login reports.
       const processId = await connection.query("SELECT pg_backend_pid()", PROBE_WAIT);
       if (processId !== String(Reflect.get(connection.client, "processID"))) this.subscription = undefined;
       if (this.subscription !== undefined && !connection.isListening) {

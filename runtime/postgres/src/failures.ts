@@ -3,7 +3,10 @@
 import { NodeFailure, QuorateError } from "@quorate/calls";
 import { isError, messageOf } from "@quorate/kernel";
 
-/** The transaction was rolled back because of others: a serialization failure, a deadlock, a lock timeout or a cancellation. */
+/**
+ * The transaction was rolled back because of others: a serialization failure, a deadlock, a lock timeout or a
+ * cancellation.
+ */
 const CONTENDED = /^(40001|40P01|55P03|57014)/;
 /** The tables exist, but are not ready, as in the middle of a restore. */
 const NOT_READY = "55000";
@@ -26,7 +29,10 @@ export function sqlStateOf(error: unknown): string {
   return isError(error) && "severity" in error && "code" in error ? String(error.code) : "";
 }
 
-/** Translates the error of an attempt to connect. Nothing has been executed then. `keepsNode` is set if the server has no free connection. */
+/**
+ * Translates the error of an attempt to connect. Nothing has been executed then. `keepsNode` is set if the server has
+ * no free connection.
+ */
 export function loginFailure(endpoint: string, error: unknown): NodeFailure | QuorateError {
   const state = sqlStateOf(error);
   // If a host has several addresses, Node collects their errors in one that has no message.

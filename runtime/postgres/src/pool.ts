@@ -1,9 +1,11 @@
 /**
- * The connections to one server. There is usually just one, on which the queries take turns, because the server's connections belong to
- * the application. Another is opened only while a slow statement keeps a query waiting, and no query depends on getting it.
+ * The connections to one server. There is usually just one, on which the queries take turns, because the server's
+ * connections belong to the application. Another is opened only while a slow statement keeps a query waiting, and no
+ * query depends on getting it.
  *
- * We do not use `pg.Pool`, because it opens a connection for each concurrent query, and after a failover would hand out its half-open
- * connections one by one, each for a whole timeout. It also keeps the process alive during background work.
+ * We do not use `pg.Pool`, because it opens a connection for each concurrent query, and after a failover would hand out
+ * its half-open connections one by one, each for a whole timeout. It also keeps the process alive during background
+ * work.
  */
 
 import { NodeFailure, startTimer } from "@quorate/calls";
@@ -32,7 +34,9 @@ export interface Borrower {
 
 interface Waiter extends Borrower {
   readonly wait: Wait;
-  /** Whether the waiter has started a login. Each starts at most one, so that a full server is not flooded with them. */
+  /**
+   * Whether the waiter has started a login. Each starts at most one, so that a full server is not flooded with them.
+   */
   hasTried: boolean;
   /** The error of that login, if it has failed. */
   failure?: unknown;
@@ -48,7 +52,10 @@ interface Slot {
 
 /** An additional connection is closed when it has been unused for this long. */
 const SPARE_MS = 2000;
-/** The last connection is closed after this many unused periods of {@link SPARE_MS}, before a firewall may forget it, unless it listens. */
+/**
+ * The last connection is closed after this many unused periods of {@link SPARE_MS}, before a firewall may forget it,
+ * unless it listens.
+ */
 const IDLE_PERIODS = 5;
 /** How long a login may take, for example while a database that has scaled to zero wakes up. */
 const LOGIN_MS = 30_000;
@@ -56,18 +63,32 @@ const LOGIN_MS = 30_000;
 export class Pool {
   readonly endpoint: string;
   private readonly options: PoolOptions;
-  /** The open connections, oldest first. A query takes the oldest idle one, so that the others stay unused and are closed. */
+  /**
+   * The open connections, oldest first. A query takes the oldest idle one, so that the others stay unused and are
+   * closed.
+   */
   private readonly slots = new Map<Connection, Slot>();
   private readonly waiters: Waiter[] = [];
-  /** The login that the waiters count on. They stop doing so when one of them has run out of time, because it may hang. */
+  /**
+   * The login that the waiters count on. They stop doing so when one of them has run out of time, because it may hang.
+   */
   private login: Promise<unknown> | undefined;
   /** Whether a login is under way that may outlast its waiter. Only one may, so that hanging logins do not pile up. */
   private hasLongLogin = false;
-  /** Whether the last borrower was urgent. If so, another kind goes next, so that a busy lock cannot starve reads and writes. */
+  /**
+   * Whether the last borrower was urgent. If so, another kind goes next, so that a busy lock cannot starve reads and
+   * writes.
+   */
   private wasUrgent = false;
-  /** Whether an urgent waiter has run out of time. All connections may be half-open then, so the next one may exceed their limit. */
+  /**
+   * Whether an urgent waiter has run out of time. All connections may be half-open then, so the next one may exceed
+   * their limit.
+   */
   private isStuck = false;
-  /** Why the last login has failed, if it has. It explains more than the timeout of a last attempt that had little time left. */
+  /**
+   * Why the last login has failed, if it has. It explains more than the timeout of a last attempt that had little time
+   * left.
+   */
   private loginError: unknown;
 
   constructor(options: PoolOptions) {
@@ -107,8 +128,8 @@ export class Pool {
   }
 
   /**
-   * Sets a borrowed connection aside for a statement without a time limit. That succeeds only if another connection is left for the
-   * other queries, and that one then stays open.
+   * Sets a borrowed connection aside for a statement without a time limit. That succeeds only if another connection is
+   * left for the other queries, and that one then stays open.
    */
   reserve(connection: Connection): boolean {
     const slot = this.slots.get(connection);
@@ -124,8 +145,8 @@ export class Pool {
     clearTimeout(slot.timer);
     slot.state = "idle";
     this.closeWhenUnused(connection, slot, 1);
-    // Serve the next query only after the caller has handled its result. That result may grant the client a lock, and from then on
-    // statements need a time limit, so that they cannot delay the lock's renewal.
+    // Serve the next query only after the caller has handled its result. That result may grant the client a lock, and
+    // from then on statements need a time limit, so that they cannot delay the lock's renewal.
     if (this.waiters.length > 0) setImmediate(() => this.serve());
   }
 
@@ -189,7 +210,10 @@ export class Pool {
     this.grow();
   }
 
-  /** A slow login cannot be told from one that hangs. So its waiter gives up in time, but the login goes on and serves a later one. */
+  /**
+   * A slow login cannot be told from one that hangs. So its waiter gives up in time, but the login goes on and serves a
+   * later one.
+   */
   private async logIn(timeoutMs: number): Promise<Connection> {
     const onClose = (connection: Connection): void => this.remove(connection);
     if (this.hasLongLogin) return this.options.open({ timeoutMs, isBackground: true }, onClose);

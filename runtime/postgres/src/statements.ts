@@ -2,14 +2,20 @@
 
 import { OUTDATED, versionFault } from "./tables.ts";
 
-/** Settings for a function that keep each statement on its index, because our tables can grow a thousandfold between two runs of ANALYZE. */
+/**
+ * Settings for a function that keep each statement on its index, because our tables can grow a thousandfold between two
+ * runs of ANALYZE.
+ */
 export const FUNCTION_SETTINGS = `SET plan_cache_mode = force_generic_plan
   SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off`;
 
 interface Statements {
   /** Returns the statement that creates a function. `comment` says what the function does. */
   readonly define: (comment: string, signature: string, body: string) => string;
-  /** Returns the statement that creates an index. A repeated `CREATE INDEX IF NOT EXISTS` would lock the table, so it looks first. */
+  /**
+   * Returns the statement that creates an index. A repeated `CREATE INDEX IF NOT EXISTS` would lock the table, so it
+   * looks first.
+   */
   readonly index: (name: string, definition: string) => string;
 }
 
@@ -25,8 +31,9 @@ export function statementsIn(schema: string): Statements {
 }
 
 /**
- * Returns the first lines of the function that a part calls. They refuse a standby and a release that these tables do not serve,
- * and make the commit durable. The function needs the parameter `client_version`, and a text variable called `ignored`.
+ * Returns the first lines of the function that a part calls. They refuse a standby and a release that these tables do
+ * not serve, and make the commit durable. The function needs the parameter `client_version`, and a text variable called
+ * `ignored`.
  */
 export function callChecks(schema: string): string {
   return `IF pg_is_in_recovery() THEN RAISE 'this server is a standby' USING ERRCODE = 'read_only_sql_transaction'; END IF;

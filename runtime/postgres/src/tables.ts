@@ -1,9 +1,10 @@
 /**
- * The one way in which Quorate's parts create and upgrade their tables and grant their use, whether at first use or in a team's migration.
+ * The one way in which Quorate's parts create and upgrade their tables and grant their use, whether at first use or in
+ * a team's migration.
  *
- * During a rolling deployment, two releases use the same tables. So tables of version N serve the releases that were built for N and for
- * N - 1. The first instance of the newer release upgrades them in one transaction, and an older release never changes them back.
- * README.md lists what a new version has to observe.
+ * During a rolling deployment, two releases use the same tables. So tables of version N serve the releases that were
+ * built for N and for N - 1. The first instance of the newer release upgrades them in one transaction, and an older
+ * release never changes them back. README.md lists what a new version has to observe.
  */
 
 /** The tables of one part of Quorate. */
@@ -11,15 +12,18 @@ export interface Tables {
   /** The part's name in `quorate schema`, such as `client`. */
   readonly part: string;
   /**
-   * The part's own schema, because migration tools drop the tables that they do not know from the application's. It is never plain
-   * `quorate`, because a role of that name would have it in its search path.
+   * The part's own schema, because migration tools drop the tables that they do not know from the application's. It is
+   * never plain `quorate`, because a role of that name would have it in its search path.
    */
   readonly schema: string;
-  /** The version of the layout, which `SCHEMA.version()` returns in the database. Raise it with every change to `statements`. */
+  /**
+   * The version of the layout, which `SCHEMA.version()` returns in the database. Raise it with every change to
+   * `statements`.
+   */
   readonly version: number;
   /**
-   * The statements that bring an empty schema, or one of any earlier version, to this version. They must be safe to repeat while the
-   * tables are in use, and lock no table that they do not change.
+   * The statements that bring an empty schema, or one of any earlier version, to this version. They must be safe to
+   * repeat while the tables are in use, and lock no table that they do not change.
    */
   readonly statements: readonly string[];
   /** Returns all statements for MySQL and MariaDB, if the part also runs on those. */
@@ -34,8 +38,9 @@ const MIGRATION_LOCK = 0x51554f52;
 /** The dollar quote around a whole migration. */
 const QUOTE = "$quorate$";
 /**
- * How long an upgrade waits for a table that another transaction uses. All later statements on that table queue behind it, including
- * the renewals of locks, so it must give way quickly. This is also below `deadlock_timeout`, so that no client is a deadlock's victim.
+ * How long an upgrade waits for a table that another transaction uses. All later statements on that table queue behind
+ * it, including the renewals of locks, so it must give way quickly. This is also below `deadlock_timeout`, so that no
+ * client is a deadlock's victim.
  */
 const TABLE_WAIT = "100ms";
 /** How often a migration tries to get its tables, and the pause in seconds between two attempts. */
@@ -53,14 +58,16 @@ export function versionFault(schema: string, found: number | "%", own: number | 
 }
 
 /**
- * Returns the statement with which an instance creates or upgrades a part's tables at its first use. It needs no privilege and takes no
- * lock if there is nothing to do. It refuses to skip a version, because that would lock out the instances that are still running.
+ * Returns the statement with which an instance creates or upgrades a part's tables at its first use. It needs no
+ * privilege and takes no lock if there is nothing to do. It refuses to skip a version, because that would lock out the
+ * instances that are still running.
  */
 export function firstUseStatement(tables: Tables): string {
   const { schema, version } = tables;
   return block(tables, [
     `IF ${versionIn(schema)} IN (${version}, ${version + 1}) THEN RETURN; END IF`,
-    // If the upgrade cannot get its tables, the instances fail and retry, instead of each occupying a session in this queue.
+    // If the upgrade cannot get its tables, the instances fail and retry, instead of each occupying a session in this
+    // queue.
     "PERFORM set_config('lock_timeout', '2s', true)",
     ...lockMigrations(tables),
     `IF former BETWEEN 1 AND ${version - 2} THEN RAISE '${versionFault(schema, "%", version)}', former; END IF`,
@@ -78,8 +85,8 @@ export function schemaAdvice(part: string, adminUrl: string, role: string): stri
 }
 
 /**
- * Returns the statements of a migration, which creates or upgrades one part's tables in the database at `url`. They are safe to repeat,
- * and leave the tables of the next version as they are, so that a deployment can be rolled back.
+ * Returns the statements of a migration, which creates or upgrades one part's tables in the database at `url`. They are
+ * safe to repeat, and leave the tables of the next version as they are, so that a deployment can be rolled back.
  * @param role - A role that may then use the tables.
  * @throws TypeError for an unknown part, or a database on which that part does not run.
  */
@@ -106,8 +113,8 @@ function migration(tables: Tables, role: string | undefined): string {
 }
 
 /**
- * Wraps steps in one `DO` block, which always runs within one transaction. If a tool sent them separately and outside a transaction,
- * the lock that keeps other migrations out would be released after the first.
+ * Wraps steps in one `DO` block, which always runs within one transaction. If a tool sent them separately and outside a
+ * transaction, the lock that keeps other migrations out would be released after the first.
  */
 function block({ part, version }: Tables, steps: readonly string[]): string {
   return `DO ${QUOTE}
@@ -119,7 +126,10 @@ PERFORM set_config('lock_timeout', own_timeout, true);
 END ${QUOTE}`;
 }
 
-/** Returns the steps that wait for other migrations, and then put the tables' version into `former`. It is 0 if there are none. */
+/**
+ * Returns the steps that wait for other migrations, and then put the tables' version into `former`. It is 0 if there
+ * are none.
+ */
 function lockMigrations({ schema, version }: Tables): readonly string[] {
   return [
     `PERFORM pg_advisory_xact_lock(${MIGRATION_LOCK})`,
@@ -128,7 +138,10 @@ function lockMigrations({ schema, version }: Tables): readonly string[] {
   ];
 }
 
-/** Reads the version from its function's source. A call could use a cached definition from before the wait for another migration. */
+/**
+ * Reads the version from its function's source. A call could use a cached definition from before the wait for another
+ * migration.
+ */
 function versionIn(schema: string): string {
   return `coalesce((SELECT substring(prosrc FROM '[0-9]+')::int FROM pg_proc JOIN pg_namespace ON pg_namespace.oid = pronamespace
   WHERE nspname = '${schema}' AND proname = 'version'), 0)`;

@@ -2,8 +2,8 @@
  * The npm packages that only some features need, and that users install themselves.
  *
  * The packed package declares them as optional peer dependencies of any version, so that Yarn and pnpm let it reach
- * them. With a narrower range, npm would upgrade an application's own `pg`, or refuse to install Quorate beside it, even
- * if the application only wants locks. So each feature checks the versions that it needs when it is used.
+ * them. With a narrower range, npm would upgrade an application's own `pg`, or refuse to install Quorate beside it,
+ * even if the application only wants locks. So each feature checks the versions that it needs when it is used.
  */
 
 import fs from "node:fs";
@@ -36,7 +36,8 @@ export type OptionalPackage = keyof typeof OPTIONAL_PACKAGES;
  * Says which of these packages are missing or have a version that does not work, and which command installs them. It is
  * undefined if all is well, or if a bundler has hidden the packages from us.
  *
- * Call it before the import, because Node caches a failed import, and would not find the package after its installation.
+ * Call it before the import, because Node caches a failed import, and would not find the package after its
+ * installation.
  * @param from - The URL of the module that imports the packages.
  */
 export function packageFault(names: readonly OptionalPackage[], from: string = import.meta.url): string | undefined {

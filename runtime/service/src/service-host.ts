@@ -156,8 +156,8 @@ export interface PreparedService {
    */
   readonly alarms?: () => readonly (readonly [string, readonly string[]])[];
   /**
-   * Whether no client has ever stored anything. If the node turns out to have founded a second cluster, it may then give
-   * that up and rejoin the first. Default false.
+   * Whether no client has ever stored anything. If the node turns out to have founded a second cluster, it may then
+   * give that up and rejoin the first. Default false.
    */
   readonly isUnused?: () => boolean;
   /**

@@ -176,8 +176,8 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
     const regress = host.group.hasCaughtUp ? this.checkMonotonic(node, applied) : undefined;
     if (regress !== undefined) return regress;
     if (this.connections.hasFaults) this.applied = Math.max(this.applied, applied);
-    // A replica may pause in the middle of the entry at `applied`, for example while it fetches a damaged value. Its state
-    // then holds only some of the entry's commands, so it is comparable only once the entry is finished.
+    // A replica may pause in the middle of the entry at `applied`, for example while it fetches a damaged value. Its
+    // state then holds only some of the entry's commands, so it is comparable only once the entry is finished.
     if (execution.isUnfinished) return undefined;
     if (applied % DIGEST_EVERY !== 0 || this.compared.get(node) === applied) return undefined;
     this.compared.set(node, applied);

@@ -211,7 +211,9 @@ export class Checkpointer {
     return true;
   }
 
-  /** A spare counts only beside its checkpoint, so it is written first. A checkpoint that is abandoned leaves it behind. */
+  /**
+   * A spare counts only beside its checkpoint, so it is written first. A checkpoint that is abandoned leaves it behind.
+   */
   private async writeSpare({ group, sequence, spare }: Job): Promise<void> {
     if (spare === undefined) return;
     const { files, directory } = this.settings;

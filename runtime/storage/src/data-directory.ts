@@ -279,7 +279,9 @@ async function identityCopies(
   return copies;
 }
 
-/** Reads a small file, or resolves to undefined if it does not exist. One that the device cannot read counts as empty. */
+/**
+ * Reads a small file, or resolves to undefined if it does not exist. One that the device cannot read counts as empty.
+ */
 function readCopy(files: Files, file: string): Promise<Uint8Array | undefined> {
   return files.readSmall(file, SMALL_BYTES).catch((error: unknown) => {
     if (isUnreadable(error)) return new Uint8Array(0);

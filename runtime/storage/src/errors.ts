@@ -1,7 +1,7 @@
 /**
  * Everything that can go wrong with a data directory, as one closed union. Each fault carries the data that a program
- * needs to react, and has a one-line message that tells operators the problem and, where it can, the remedy. Bugs are not included,
- * because they are the kernel's `InvariantViolation`s.
+ * needs to react, and has a one-line message that tells operators the problem and, where it can, the remedy. Bugs are
+ * not included, because they are the kernel's `InvariantViolation`s.
  */
 
 import { isError, messageOf, unreachable } from "@quorate/kernel";

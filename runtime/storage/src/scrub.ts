@@ -71,7 +71,10 @@ function checksOf(log: ScrubbedLog): Checks {
   return checks;
 }
 
-/** Reads the records from `first` up to, but not including, `end`. @throws StorageError if any of their frames is invalid. */
+/**
+ * Reads the records from `first` up to, but not including, `end`. @throws StorageError if any of their frames is
+ * invalid.
+ */
 async function readSegment(
   { files, salt }: ScrubbedLog,
   path: string,

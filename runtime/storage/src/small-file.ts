@@ -71,7 +71,8 @@ function checksumOf(fields: object): number {
 }
 
 /**
- * Reads a file that has a second copy. One that is missing, or that the device cannot read, is as good as a damaged one.
+ * Reads a file that has a second copy. One that is missing, or that the device cannot read, is as good as a damaged
+ * one.
  * @throws StorageError `io` for other errors, which are the operator's to fix.
  */
 export function readOrEmpty(file: string): Buffer {

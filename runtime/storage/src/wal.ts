@@ -266,7 +266,8 @@ export class Wal {
    *
    * @param pace - Limits the rate. If it throws, the scrub ends with that error.
    * @param only - The paths to read, to learn whether damaged files have been replaced. Default: all.
-   * @returns The paths of the files that are damaged or missing. {@link beginSegment} and a checkpoint of every group replace them.
+   * @returns The paths of the files that are damaged or missing. {@link beginSegment} and a checkpoint of every group
+   *   replace them.
    */
   scrub(pace: Pace, only?: readonly string[]): Promise<readonly string[]> {
     const { salt, retention } = this;

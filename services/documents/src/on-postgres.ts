@@ -33,7 +33,10 @@ export class PostgresDocuments {
   private failure: unknown;
   private readonly database: Database;
   private readonly log: TableLog;
-  /** Resolves if this instance's hooks are allowed. The log's calls wait for it, so that a refused instance never leads or exports. */
+  /**
+   * Resolves if this instance's hooks are allowed. The log's calls wait for it, so that a refused instance never leads
+   * or exports.
+   */
   private readonly admitted: Promise<void>;
 
   /** @throws ServerError if the settings are unusable. */

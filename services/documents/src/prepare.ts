@@ -89,7 +89,10 @@ function serverOf(host: ThreadHost, settings: DocumentsSettings, application: Ap
   });
 }
 
-/** Creates the server of a node whose group replicates `options.documents`. Awareness states travel under the next group id. */
+/**
+ * Creates the server of a node whose group replicates `options.documents`. Awareness states travel under the next group
+ * id.
+ */
 export function clusterServer(
   node: ServiceNode,
   group: Group<DocumentResult>,

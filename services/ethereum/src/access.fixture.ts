@@ -38,7 +38,10 @@ const DEVELOPMENT = `eth_requestAccounts eth_sendTransaction eth_sendUnsignedTra
   eth_signTypedData_v4 personal_sign ${EVM.replaceAll(/\w+/g, "evm_$&")} ${`${CONTROLS} ${EVM}`.replaceAll(/\w+/g, "anvil_$& hardhat_$&")}`;
 const OPERATIONS = "blocks block account proof validators stake vote resume".replaceAll(/\w+/g, "/ethereum/$&");
 
-/** Only a development chain runs beside other services. Any client may send from its accounts, and change its state directly. */
+/**
+ * Only a development chain runs beside other services. Any client may send from its accounts, and change its state
+ * directly.
+ */
 export const access: AccessTable = tableOf({ chain: "dev" }, `${PUBLIC} ${DEVELOPMENT}`);
 /** This variant uses proof of work, because such a node serves clients without a key and without peers. */
 export const independentNode: AccessTable = tableOf(

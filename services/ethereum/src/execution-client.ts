@@ -166,8 +166,8 @@ export class ExecutionClient {
   }
 
   /**
-   * Returns the rules for calls such as `eth_call` in a block. They omit EIP-7825's gas cap per transaction, because the
-   * node applies its own limit to calls.
+   * Returns the rules for calls such as `eth_call` in a block. They omit EIP-7825's gas cap per transaction, because
+   * the node applies its own limit to calls.
    */
   callRulesIn({ header }: Block): Rules {
     return this.firstCallRules.at(header.timestamp);

@@ -1,6 +1,6 @@
 /**
- * Does for the validators of a chain on one machine what each organisation would otherwise do by hand: it makes their keys,
- * lists them as each other's peers, and declares the chain new. `quorate up` and the test clusters use it.
+ * Does for the validators of a chain on one machine what each organisation would otherwise do by hand: it makes their
+ * keys, lists them as each other's peers, and declares the chain new. `quorate up` and the test clusters use it.
  */
 
 import fs from "node:fs";
@@ -12,7 +12,9 @@ import { ServerError } from "@quorate/service/settings";
 
 import { addressOf, derivedKey } from "./consensus/identity.ts";
 
-/** The keys follow from this text and the nodes' names, so they are no secret. Such a chain must stay on its machine. */
+/**
+ * The keys follow from this text and the nodes' names, so they are no secret. Such a chain must stay on its machine.
+ */
 const KEY_PASSPHRASE = "quorate";
 
 /**
@@ -31,7 +33,8 @@ export function localChain(
     const reason = `${directory} has a chain of ${known} nodes: use --nodes ${known}, or choose another --data-dir`;
     throw new ServerError({ code: "settings", reason });
   }
-  // A single missing directory is a lost disk, whose node must get the chain from the others. Without any, the chain begins anew.
+  // A single missing directory is a lost disk, whose node must get the chain from the others. Without any, the chain
+  // begins anew.
   const isNew = known === 0 || [...peers.keys()].every((name) => !fs.existsSync(path.join(directory, name)));
   const nodes = Array.from(peers, ([name, peer]) => {
     const [key, keyFile] = [derivedKey(KEY_PASSPHRASE, name), path.join(directory, `${name}.validator`)];

@@ -24,7 +24,10 @@ testSamples("answers to a hello between nodes of a chain", ANSWER);
 testSamples("messages between nodes of a chain", PACKET);
 testSamples("records of a chain", recordCodec);
 
-/** Returns a store's keys with their values in hexadecimal. Trie nodes are left out, because Ethereum itself defines them. */
+/**
+ * Returns a store's keys with their values in hexadecimal. Trie nodes are left out, because Ethereum itself defines
+ * them.
+ */
 async function entriesOf(store: Store): Promise<Record<string, string>> {
   const names = (await store.keys({ gte: "", lt: "~", limit: Infinity })).filter((key) => !key.startsWith("s"));
   const entries: Record<string, string> = {};

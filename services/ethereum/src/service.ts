@@ -43,8 +43,8 @@ export function ethereumPackageFault(): string | undefined {
 }
 
 /**
- * Whether `quorate up` or a test cluster, when asked for this many nodes with these settings, has to make up the chain's
- * validators.
+ * Whether `quorate up` or a test cluster, when asked for this many nodes with these settings, has to make up the
+ * chain's validators.
  */
 export function lacksValidators(given: EthereumSettings, nodes: number): boolean {
   const { kind, validators } = chainPlanOf(given);

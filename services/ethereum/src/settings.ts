@@ -150,7 +150,9 @@ export const settings: SettingTable<EthereumSettings> = {
   followerPasswordFile: { ...file("file with the password of --follower-key-file"), isPerNode: true },
 };
 
-/** Returns the kind of chain to run. The default is a development chain, or proof of authority if there are validators. */
+/**
+ * Returns the kind of chain to run. The default is a development chain, or proof of authority if there are validators.
+ */
 export function chainKindOf({
   chain,
   validators,

@@ -1,6 +1,6 @@
 /**
- * What an earlier build has sent and written: gossip over UDP and TCP, replies on the RPC port, and files. These formats and their
- * versions are HashiCorp's, and `tests/src/serf` checks them against that agent.
+ * What an earlier build has sent and written: gossip over UDP and TCP, replies on the RPC port, and files. These
+ * formats and their versions are HashiCorp's, and `tests/src/serf` checks them against that agent.
  */
 
 import assert from "node:assert/strict";
@@ -114,7 +114,10 @@ test("the stored snapshot, keyring and tags files are read, and written in the s
   assert.deepEqual([readKeyring(keyring).list(), readTags(tags)], [KEYS, TAGS]);
 });
 
-/** Each request of the RPC port, with the number of values that follow from it. `stats` and `monitor` report what varies. */
+/**
+ * Each request of the RPC port, with the number of values that follow from it. `stats` and `monitor` report what
+ * varies.
+ */
 const REQUESTS: readonly (readonly [command: string, body: object | undefined, values: number])[] = [
   ["handshake", { Version: 1 }, 1],
   ["auth", { AuthKey: "secret" }, 1],

@@ -10,7 +10,9 @@ export class ActiveList<T> {
     return this.entries.map(({ value }) => value);
   }
 
-  /** Adds a value, and returns a function that removes it. That function returns false if the value was removed before. */
+  /**
+   * Adds a value, and returns a function that removes it. That function returns false if the value was removed before.
+   */
   add(value: T): () => boolean {
     const { entries } = this;
     const entry = { value, index: entries.length };

@@ -1,6 +1,6 @@
 /**
- * What surrounds the branches that a test prepares by hand: a database in memory that decides their transactions, another
- * instance of the application whose recovery polls often, and an operator.
+ * What surrounds the branches that a test prepares by hand: a database in memory that decides their transactions,
+ * another instance of the application whose recovery polls often, and an operator.
  */
 
 import { randomInt } from "node:crypto";
@@ -67,7 +67,10 @@ export class Observer {
     await this.memory.decide(parseBranchId(tx)!.tx);
   }
 
-  /** Lists the branches that are still prepared, and those that a database has lost although {@link commit} had committed them. */
+  /**
+   * Lists the branches that are still prepared, and those that a database has lost although {@link commit} had
+   * committed them.
+   */
   async list(): Promise<Listing> {
     const listing = await perform(inspectDatabases(this.participants, backgroundTimers));
     return perform(withHeuristics(listing, LEDGER, backgroundTimers, this.participants));

@@ -8,7 +8,8 @@ import { admission } from "./subject.ts";
 
 testInvariants(admission, 100);
 
-// Forks are rare in the runs above. The planted bugs ignores-fork and ignores-divergence show that these settings reach both kinds.
+// Forks are rare in the runs above. The planted bugs ignores-fork and ignores-divergence show that these settings reach
+// both kinds.
 test("admission resolves the forks that it can detect when restored volumes boot late", () => {
   const given = { disasters: 4, nodes: 3, founding: 1, twins: 0, losses: 0, changes: 0, refounds: 0, actionMs: 300 };
   assert.equal(seedsProblem(admission, Number(process.env["QUORATE_SEEDS"] ?? 100), false, given), undefined);

@@ -97,7 +97,10 @@ class NeverQuarantined extends Admission {
   protected override noticeLostData(): void {}
 }
 
-/** Planted bug: quarantines itself if anybody at a member's address knows another disk under its id, even a foreign node. */
+/**
+ * Planted bug: quarantines itself if anybody at a member's address knows another disk under its id, even a foreign
+ * node.
+ */
 class TrustsAnyReporter extends Admission {
   protected override noticeLostData(): void {
     const { diskId, disk, quarantine } = this.state;

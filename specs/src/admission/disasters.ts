@@ -1,6 +1,7 @@
 /**
  * The actions by which an operator gives a whole cluster up for a new one: a restore from a backup, a recovery from one
- * survivor, and putting back snapshots of all volumes. In each of them, disks of the old cluster remain and keep running.
+ * survivor, and putting back snapshots of all volumes. In each of them, disks of the old cluster remain and keep
+ * running.
  */
 
 import type { EngineName, Entry } from "@quorate/consensus";
@@ -28,7 +29,9 @@ interface Operator {
 }
 
 export class Disasters {
-  /** After all volumes were put back, the number of starts that each had then. It is empty once the cluster has resumed. */
+  /**
+   * After all volumes were put back, the number of starts that each had then. It is empty once the cluster has resumed.
+   */
   readonly rolledBack: Map<Volume, number> = new Map();
   /** Whether the operator has told the cluster to resume since then. */
   hasAsked = false;
@@ -49,8 +52,8 @@ export class Disasters {
   }
 
   /**
-   * Restores a backup on the members. One of them may be left out, and run on with its old disk. Another may get the wrong
-   * backup, until the operator notices that after `forMs`.
+   * Restores a backup on the members. One of them may be left out, and run on with its old disk. Another may get the
+   * wrong backup, until the operator notices that after `forMs`.
    */
   restore(random: Random, forMs: number): void {
     const { truth, operator } = this;
@@ -72,7 +75,9 @@ export class Disasters {
     this.run.mark("restored");
   }
 
-  /** Makes one member the only founder of a new cluster. The others run on with their old disks, and are added again. */
+  /**
+   * Makes one member the only founder of a new cluster. The others run on with their old disks, and are added again.
+   */
   recover(site: Site): void {
     const { truth, operator } = this;
     const { name = "" } = site.settings ?? {};
@@ -84,8 +89,8 @@ export class Disasters {
   }
 
   /**
-   * Takes snapshots of the members one after the other, and later puts all of them back. The last member may keep its volume
-   * instead. One member stays off for `forMs`.
+   * Takes snapshots of the members one after the other, and later puts all of them back. The last member may keep its
+   * volume instead. One member stays off for `forMs`.
    */
   rollBackAll(random: Random, forMs: number): void {
     const sites = [...this.truth.members.values()];
@@ -126,7 +131,8 @@ export class Disasters {
       const isEarly = (i + offset) % size <= size / 2;
       return isEarly ? { site, takenMs: 0, bootMs: 0 } : { site, takenMs: 300 + takenMs, bootMs: 1000 + bootMs };
     });
-    // Elections between the snapshots can give the later ones a higher term than the earlier ones reach after the restore.
+    // Elections between the snapshots can give the later ones a higher term than the earlier ones reach after the
+    // restore.
     for (const afterMs of random.chance(1, 3) ? [1, 100, 200] : []) run.after(afterMs, () => this.changeLeader());
     for (const { site, takenMs } of plan) run.after(takenMs, () => snapshots.set(site, site.volume.copy()));
     run.after(Math.max(...plan.map(({ takenMs }) => takenMs)) + 1, () => {
@@ -151,8 +157,9 @@ export class Disasters {
   }
 
   /**
-   * Whether the members could detect every fork among these snapshots. Raft's and Zab's logs show one unless a term is used twice.
-   * Otherwise only a member's last seen position can reveal it. Other snapshots are not put back, because nothing is promised for them (admission-A11).
+   * Whether the members could detect every fork among these snapshots. Raft's and Zab's logs show one unless a term is
+   * used twice. Otherwise only a member's last seen position can reveal it. Other snapshots are not put back, because
+   * nothing is promised for them (admission-A11).
    */
   private isDetectable(volumes: readonly Volume[]): boolean {
     const logs = volumes.map((volume) => ({ volume, ...volume.read(this.engine) }));

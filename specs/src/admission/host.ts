@@ -262,7 +262,10 @@ export class Host {
     this.hardware.send(this.addressOf(nameOf(toDisk)), { type: "log", group, ...header, message });
   }
 
-  /** Only a log that was resumed needs this, because no other lacks its first entries. The log asks again if it gets lost. */
+  /**
+   * Only a log that was resumed needs this, because no other lacks its first entries. The log asks again if it gets
+   * lost.
+   */
   private sendSnapshot(group: number, to: NodeId): void {
     const log = this.logs.get(group)!;
     this.sendInGroup(group, to, { type: "snapshot", meta: log.snapshotMeta(log.commitIndex), senderTerm: log.term });

@@ -1,11 +1,12 @@
 /**
  * Restores all volumes from snapshots of any ages, and lets the machines boot one after another while clients write.
  *
- * The first machines may notice nothing and serve, so the history can fork, and the {@link Truth} no longer has one log to
- * compare with. This class therefore takes over the checks for the rest of the run: every write that is acknowledged after the
- * restore is kept, and in the end all members vote in one cluster and have the same log.
+ * The first machines may notice nothing and serve, so the history can fork, and the {@link Truth} no longer has one log
+ * to compare with. This class therefore takes over the checks for the rest of the run: every write that is acknowledged
+ * after the restore is kept, and in the end all members vote in one cluster and have the same log.
  *
- * The protocol does not guarantee that. These checks test only the forks that can be detected, which `Disasters` selects.
+ * The protocol does not guarantee that. These checks test only the forks that can be detected, which `Disasters`
+ * selects.
  */
 
 import type { EngineName, Entry, Index } from "@quorate/consensus";
@@ -72,7 +73,10 @@ export class LateBoot {
     return undefined;
   }
 
-  /** Whether a volume has the first `count` of those writes. Entries that precede a volume's log come from the source, which was checked when it resumed. */
+  /**
+   * Whether a volume has the first `count` of those writes. Entries that precede a volume's log come from the source,
+   * which was checked when it resumed.
+   */
   private holdsAcknowledged(volume: Volume, count: number = Infinity): boolean {
     const { before, entries } = volume.read(this.engine);
     return this.acknowledged.slice(0, count).every(({ index, entry }) => {

@@ -1,6 +1,6 @@
 /**
- * A simulated machine, which is what the lab calls a node. It starts and stops the node that its {@link Site} describes,
- * and stands for the hardware under it. The machine's id is the node's address.
+ * A simulated machine, which is what the lab calls a node. It starts and stops the node that its {@link Site}
+ * describes, and stands for the hardware under it. The machine's id is the node's address.
  */
 
 import {
@@ -92,7 +92,8 @@ export class Machine implements Process<MachineVocabulary> {
   }
 
   private hardware(run: string, start: number): Hardware {
-    // The shrinker replaces the lab's choices by 0. Random ids must differ even then, so the start's number goes into them.
+    // The shrinker replaces the lab's choices by 0. Random ids must differ even then, so the start's number goes into
+    // them.
     const random = new Random(start * 0x1_0000 + this.ctx.choose(0x1_0000));
     const { volume } = this.site;
     let count = 0;

@@ -2,8 +2,8 @@
  * The operator of a simulated cluster, who does to it what the lab's own faults cannot: wipes, copies and rolls back
  * volumes, mixes up addresses, and changes members and groups.
  *
- * Each action is a client's operation to the lab, so that it can be listed in a run (`1200.ask.m1.7.wipe`) and dropped by
- * the shrinker. An action does nothing if it would go beyond what the admission process claims to survive.
+ * Each action is a client's operation to the lab, so that it can be listed in a run (`1200.ask.m1.7.wipe`) and dropped
+ * by the shrinker. An action does nothing if it would go beyond what the admission process claims to survive.
  */
 
 import { type Configuration, type EngineName, type MembershipChange, members } from "@quorate/consensus";
@@ -191,15 +191,19 @@ export class Operator {
     this.run.after(forMs, () => turn(true));
   }
 
-  /** Does what a server and its supervisor do after a stop reason: a volume that the cluster does not need is set aside. */
+  /**
+   * Does what a server and its supervisor do after a stop reason: a volume that the cluster does not need is set aside.
+   */
   onVerdict(site: Site, { stopReason, hasServed, cluster }: AdmissionStatus): void {
     if (stopReason?.type === "resumes") this.restart(site);
-    // A supervisor restarts a node that has stopped for its successor, before the operator gets round to emptying its volume.
+    // A supervisor restarts a node that has stopped for its successor, before the operator gets round to emptying its
+    // volume.
     if (stopReason?.type === "clusterReplacedMustExit" && !this.supervised.has(site.volume)) {
       this.supervised.add(site.volume);
       return this.restart(site);
     }
-    // A node of a cluster that was given up may stop for any reason. If its member is still wanted, it gets an empty volume.
+    // A node of a cluster that was given up may stop for any reason. If its member is still wanted, it gets an empty
+    // volume.
     const isGivenUp = this.truth.former.has(cluster?.id ?? "") && this.isMember(site);
     const hasStopped =
       stopReason !== undefined && stopReason.type !== "outdated" && stopReason.type !== "clusterReplaced";
@@ -250,7 +254,9 @@ export class Operator {
     this.restart(site);
   }
 
-  /** Starts copies of members' volumes on other machines. Several copies reach each other instead of their originals. */
+  /**
+   * Starts copies of members' volumes on other machines. Several copies reach each other instead of their originals.
+   */
   private startCopies(originals: readonly Site[], random: Random): void {
     const { twins, first } = this.truth;
     if (this.detoursToCopies > 0 || twins.some(({ settings, volume }) => settings && !volume.isCopy)) return;
@@ -338,7 +344,9 @@ export class Operator {
 
   // Addresses.
 
-  /** Lets a member's address lead to the copy or the foreign node that has its name, for one other member or for all. */
+  /**
+   * Lets a member's address lead to the copy or the foreign node that has its name, for one other member or for all.
+   */
   private mislead(site: Site, isForAll: boolean, random: Random, forMs: number): void {
     const { truth } = this;
     const twin = truth.twins.find(({ settings }) => settings !== undefined && settings.name === site.settings?.name);
@@ -353,7 +361,8 @@ export class Operator {
     }
     const misled = isForAll ? others : others.filter((other) => other === (this.misled ??= one));
     if (!misled.every((other) => truth.isRefutedBy(this.snapshots.get(twin)!, other))) return;
-    // If the copy reaches the misled member in turn, those two cannot tell it from a rolled-back disk, and might resume.
+    // If the copy reaches the misled member in turn, those two cannot tell it from a rolled-back disk, and might
+    // resume.
     const mayResume = this.options.resumesUnasked && !twin.detours.has(one.address);
     if ((isForAll || mayResume) && !this.mayLose(site)) return;
     site.volume.isDisplaced ||= isForAll;

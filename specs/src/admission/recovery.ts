@@ -1,6 +1,6 @@
 /**
- * Checks that a cluster recovers once the faults have ended. First as many members as possible are switched off, and the
- * intact majority that remains must serve. Then all are switched on, and each must vote in every group.
+ * Checks that a cluster recovers once the faults have ended. First as many members as possible are switched off, and
+ * the intact majority that remains must serve. Then all are switched on, and each must vote in every group.
  */
 
 import { members } from "@quorate/consensus";

@@ -41,7 +41,9 @@ const parameters: Parameters = {
   },
 };
 
-/** The number of machines for members, if members change. One more than the largest cluster lets a removed one run on. */
+/**
+ * The number of machines for members, if members change. One more than the largest cluster lets a removed one run on.
+ */
 const MACHINES = 6;
 /** The number of machines for copies. */
 const COPIES = 3;

@@ -76,8 +76,8 @@ export class Truth {
   }
 
   /**
-   * Returns the configurations that may still be needed. In Multi-Paxos, a configuration is needed until the members of the
-   * next one know that the change is committed.
+   * Returns the configurations that may still be needed. In Multi-Paxos, a configuration is needed until the members of
+   * the next one know that the change is committed.
    */
   private get needed(): readonly Configuration[] {
     this.inForce = this.inForce.filter(({ group, index, configuration }) => {
@@ -111,7 +111,10 @@ export class Truth {
     });
   }
 
-  /** The cluster identities that may still matter: that of the first cluster, or all of them while none has had a leader. */
+  /**
+   * The cluster identities that may still matter: that of the first cluster, or all of them while none has had a
+   * leader.
+   */
   get clusters(): readonly ClusterIdentity[] {
     const all = this.sites
       .flatMap(({ volume }) => volume.admissionState?.cluster ?? [])
@@ -150,7 +153,9 @@ export class Truth {
     return this.first === "" && !this.survives(cluster, []);
   }
 
-  /** Whether every group has admitted a disk. Until then, one of them may yet commit an earlier disk of the same member. */
+  /**
+   * Whether every group has admitted a disk. Until then, one of them may yet commit an earlier disk of the same member.
+   */
   isAdmitted(id: NodeId): boolean {
     return [...this.committed.values()].every(
       ({ configuration }) => (listedId(configuration, nameOf(id)) ?? id) === id,
@@ -189,7 +194,10 @@ function belongs({ admissionState }: Volume, cluster: ClusterIdentity): boolean 
   return admissionState?.cluster?.id === cluster.id;
 }
 
-/** Returns the id under which a volume votes in a cluster. A founder has one even before it has heard of the cluster identity. */
+/**
+ * Returns the id under which a volume votes in a cluster. A founder has one even before it has heard of the cluster
+ * identity.
+ */
 function idOf(volume: Volume, cluster: ClusterIdentity): NodeId | undefined {
   const { admissionState } = volume;
   if (admissionState?.cluster !== undefined) return belongs(volume, cluster) ? admissionState.diskId : undefined;

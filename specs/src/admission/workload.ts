@@ -82,7 +82,10 @@ const WRITE_MS = 60;
 const FOUNDING_ACTION_MS = 30;
 /** The longest that the effect of an action lasts. */
 const EFFECT_MS = 3000;
-/** A persistent state may mention this many disks of one member in a list: one for each of two groups, and one that waits. */
+/**
+ * A persistent state may mention this many disks of one member in a list: one for each of two groups, and one that
+ * waits.
+ */
 const MAX_DISKS = 3;
 
 export interface WorkloadOptions extends OperatorOptions {

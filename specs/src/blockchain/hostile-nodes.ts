@@ -73,8 +73,8 @@ export class MutatingGossip extends ChainGossip {
  * - `mutating`: sends earlier messages of any kind with some of their values replaced, and withholds half of its own.
  * - `oversizing`: signs votes and proposals that are too large. They bypass the codec, because an application may bring
  *   its own.
- * - `flooding`: breaks no rule that could get it banned. It claims a million blocks and hands out one at a time, asks for
- *   the same blocks again and again, and repeats votes for rounds that will never come.
+ * - `flooding`: breaks no rule that could get it banned. It claims a million blocks and hands out one at a time, asks
+ *   for the same blocks again and again, and repeats votes for rounds that will never come.
  */
 export class HostileNode extends ProofOfStake {
   private readonly kind: "mutating" | "oversizing" | "flooding";

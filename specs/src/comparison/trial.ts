@@ -37,8 +37,9 @@ export interface ProtocolAdapter<V extends Vocabulary, P extends Process<V>> {
   /** Whether the operation ends when it has reached the last node, instead of with its response. */
   readonly isBroadcast?: boolean;
   /**
-   * Whether an operation's last step is a write to the leader's disk, as when a coordinator records its decision after the
-   * last vote. The measurement of downtime needs to know, because it crashes the leader just before the last message arrives.
+   * Whether an operation's last step is a write to the leader's disk, as when a coordinator records its decision after
+   * the last vote. The measurement of downtime needs to know, because it crashes the leader just before the last
+   * message arrives.
    */
   readonly endsWithWrite?: boolean;
   /** Whether a node still waits for the outcome of an operation. */

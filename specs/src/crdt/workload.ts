@@ -81,8 +81,8 @@ export class CrdtWorkload implements Workload<ShopVocabulary, ShopReplica> {
   }
 
   /**
-   * Checks that a replica still has the changes that it has stored, which a faulty restart would lose. After each step in
-   * which it has saved itself, also checks that replicas with equal versions have equal values.
+   * Checks that a replica still has the changes that it has stored, which a faulty restart would lose. After each step
+   * in which it has saved itself, also checks that replicas with equal versions have equal values.
    */
   stepped(node: NodeId, replica: ShopReplica): Broken | undefined {
     if (this.restarted.delete(node) && !replica.version.includes(this.stored.get(node) ?? VersionVector.empty)) {

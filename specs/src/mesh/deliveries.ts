@@ -19,7 +19,9 @@ export class Deliveries {
   /** How many messages each publisher has published. */
   private readonly published: Map<Actor, number> = new Map();
   private readonly contents: BoundedMap<string, Publication["data"]> = new BoundedMap(COMPARED);
-  /** For each message that is compared, how many changes its publisher had made when it delivered the message itself. */
+  /**
+   * For each message that is compared, how many changes its publisher had made when it delivered the message itself.
+   */
   private readonly writes: BoundedMap<string, number> = new BoundedMap(COMPARED);
   /** For each node, the publishers of which it has delivered messages since its start. */
   private readonly heard: Map<NodeId, Set<Actor>> = new Map();

@@ -60,7 +60,9 @@ export class LargeMesh {
     this.simulation.request(node, request, () => {});
   }
 
-  /** Runs until the condition holds for all members. Returns the time that it took. @throws Error after five minutes. */
+  /**
+   * Runs until the condition holds for all members. Returns the time that it took. @throws Error after five minutes.
+   */
   runUntil(what: string, holds: (member: MeshNode) => boolean): number {
     for (let ms = 0; ms <= 300_000; ms += 100) {
       if (this.members.every(holds)) return ms;

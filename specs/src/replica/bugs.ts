@@ -17,8 +17,8 @@ export interface ReplicaMutant {
 }
 
 /**
- * Planted bug: does not begin a new incarnation when it restarts. Batches from before and after a restart therefore get the same
- * numbers.
+ * Planted bug: does not begin a new incarnation when it restarts. Batches from before and after a restart therefore get
+ * the same numbers.
  */
 class RepeatsItsIncarnation extends Replica<RaftVocabulary, number> {
   override recover(record: JournalVocabulary["Record"]): void {

@@ -1,4 +1,6 @@
-/** The development nodes of Foundry (anvil) and Hardhat: chain 31337, the usual accounts, a block for each transaction. */
+/**
+ * The development nodes of Foundry (anvil) and Hardhat: chain 31337, the usual accounts, a block for each transaction.
+ */
 
 import fs from "node:fs";
 import path from "node:path";

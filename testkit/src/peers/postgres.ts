@@ -1,6 +1,6 @@
 /**
- * A PostgreSQL server from Debian's package. `QUORATE_TEST_POSTGRES` selects a peer of `tools/peers.sh` instead, such as
- * `postgres-oldest`.
+ * A PostgreSQL server from Debian's package. `QUORATE_TEST_POSTGRES` selects a peer of `tools/peers.sh` instead, such
+ * as `postgres-oldest`.
  */
 
 import fs from "node:fs";
@@ -112,7 +112,10 @@ export class PostgresServer {
     }
   }
 
-  /** Creates a database that belongs to the ordinary role `app`, and returns that role's address for it, with the password. */
+  /**
+   * Creates a database that belongs to the ordinary role `app`, and returns that role's address for it, with the
+   * password.
+   */
   async addDatabase(name: string): Promise<string> {
     if ((await this.sql("SELECT to_regrole('app')")) === null)
       await this.sql(`CREATE ROLE app LOGIN PASSWORD '${PASSWORD}'`);
@@ -136,7 +139,10 @@ export class PostgresServer {
     await until(async () => (await this.sql(`SHOW ${name}`)) === value);
   }
 
-  /** Makes the running server accept TLS, and demand it of the role `app`, together with a client certificate and the password. */
+  /**
+   * Makes the running server accept TLS, and demand it of the role `app`, together with a client certificate and the
+   * password.
+   */
   async requireTls({ ca, cert, key }: Readonly<Record<"ca" | "cert" | "key", string>>): Promise<void> {
     const rules = "host all bank all scram-sha-256\nhostssl all app all scram-sha-256 clientcert=verify-full";
     for (const [name, text] of Object.entries({

@@ -17,7 +17,9 @@ import { afterRun, assertItems, CONFLICT, fail, FAILURE, NAMES, open, range } fr
 import { runGuide } from "./guide.js";
 import { application } from "./orms.js";
 
-/** Both set-ups resolve to the `orms`, to `insert`, which gets no handle, and to `within`, which acts as the decorator. */
+/**
+ * Both set-ups resolve to the `orms`, to `insert`, which gets no handle, and to `within`, which acts as the decorator.
+ */
 async function withNestCls() {
   const app = { orders: (await application("Prisma 7")).orders, stock: (await application("TypeORM")).stock };
   const providers = NAMES.map((name) => ({ provide: name, useValue: app[name].db }));

@@ -1,6 +1,6 @@
 /**
- * Kills a process before and after each request of a transfer, with the ORM in the variable `ORM`. A transfer is an entry in
- * each database, so the bank keeps its sum if another instance's recovery leaves both entries or neither.
+ * Kills a process before and after each request of a transfer, with the ORM in the variable `ORM`. A transfer is an
+ * entry in each database, so the bank keeps its sum if another instance's recovery leaves both entries or neither.
  */
 
 import assert from "node:assert/strict";

@@ -42,7 +42,9 @@ export function open(orms, { last, ...options } = {}, { orders = ORDERS_URL, sto
   return clients.at(-1);
 }
 
-/** Makes a run whose function calls `end`. When that run has ended, calls `task` in the async context of its function. */
+/**
+ * Makes a run whose function calls `end`. When that run has ended, calls `task` in the async context of its function.
+ */
 export async function afterRun(transactions, end, task) {
   const ended = Promise.withResolvers();
   let late;

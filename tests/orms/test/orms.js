@@ -1,7 +1,7 @@
 /**
- * The same operations in each ORM. Each entry loads its ORM, and resolves to the `scope` that its lines in the guide expect,
- * and to `use`, which returns the operations for one database. A `handle` is a transaction, or the ORM itself (`root`).
- * `options` translates `{ isolationLevel, accessMode }`, and leaves out what the ORM lacks.
+ * The same operations in each ORM. Each entry loads its ORM, and resolves to the `scope` that its lines in the guide
+ * expect, and to `use`, which returns the operations for one database. A `handle` is a transaction, or the ORM itself
+ * (`root`). `options` translates `{ isolationLevel, accessMode }`, and leaves out what the ORM lacks.
  */
 
 import QueryStream from "pg-query-stream";

@@ -10,7 +10,9 @@ import { application } from "./orms.js";
 const [id, last, moment, fatal] = process.argv.slice(2);
 /** Matches the first request of a branch. Recovery's connections never send it, and are not counted. */
 const FIRST = /tcp_keepalives_idle|@quorate = GET_LOCK/;
-/** Matches what is sent only if the machine is slow: the probes, the claim, and the vote that follows a running probe. */
+/**
+ * Matches what is sent only if the machine is slow: the probes, the claim, and the vote that follows a running probe.
+ */
 const OPTIONAL =
   /quorate_probe|waits at|one = 0 FOR UPDATE|SHOW (PROCESSLIST|GLOBAL)|DO GET_LOCK|lock_shared[^;]*$|END AS vote|branch IS NULL LIMIT 0/;
 const branches = new Set();

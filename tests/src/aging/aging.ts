@@ -32,7 +32,9 @@ export interface Subject extends ClusterOptions {
   readonly afterStep?: (cluster: Cluster) => Promise<void>;
   /** Whether the disks are exempt from the comparison, as those of a blockchain are. */
   readonly isDiskExempt?: boolean;
-  /** Whether the workload uses none of our clients. This process then holds nothing but the servers' logs, which grow. */
+  /**
+   * Whether the workload uses none of our clients. This process then holds nothing but the servers' logs, which grow.
+   */
   readonly hasNoClient?: boolean;
 }
 
@@ -111,7 +113,9 @@ function compare(t: TestContext, early: Peaks, late: Peaks): void {
   assert.deepEqual(grown, []);
 }
 
-/** Lets a member rejoin with an empty data directory. Its former data is set aside, as the node does with rejected data. */
+/**
+ * Lets a member rejoin with an empty data directory. Its former data is set aside, as the node does with rejected data.
+ */
 async function replaceDisk(cluster: Cluster, name: NodeName, period: number): Promise<void> {
   await cluster.kill(name);
   const dataDir = cluster.dataDir(name);

@@ -38,7 +38,8 @@ test("etcd's memory and disk use stay bounded under steady load", (t) => {
 });
 
 test("ZooKeeper's memory and disk use stay bounded under steady load", (t) => {
-  // The servers delete the znode of an unused lock after a minute by default, which is about as long as this test takes.
+  // The servers delete the znode of an unused lock after a minute by default, which is about as long as this test
+  // takes.
   const begin = (cluster: Cluster, name: NodeName): Promise<Workload> =>
     useClient(`zookeeper://${cluster.host}:${cluster.base(name) + 3}`);
   return age(t, { services: "zookeeper", flags: ["--zookeeper-container-ms", "500"], begin });

@@ -12,8 +12,8 @@ const MESSAGES = 30;
 test("Serf's memory stays bounded", async (t) => {
   const agents: SerfAgent[] = [];
   t.after(() => Promise.all(agents.map((agent) => agent.close({ timeoutMs: 0 }))));
-  // Gossip must keep up with the messages, or its queues would grow until they reach their limit. A period's messages take about
-  // 23 packets at each agent. With three others and the `local` profile, an agent can send 45 in that time.
+  // Gossip must keep up with the messages, or its queues would grow until they reach their limit. A period's messages
+  // take about 23 packets at each agent. With three others and the `local` profile, an agent can send 45 in that time.
   for (const name of ["a", "b", "c", "d"]) {
     const seeds = agents.map(({ address }) => address);
     agents.push(await SerfAgent.start({ name, listen: "127.0.0.1:0", seeds, profile: "local" }));
@@ -24,7 +24,8 @@ test("Serf's memory stays bounded", async (t) => {
   const used: number[] = [];
   for (let period = 0; period < PERIODS; period++) {
     for (let i = 0; i < MESSAGES; i++) missing.add(`${period}-${i}`);
-    // In such a burst, gossip now and then misses a member, and an agent without a snapshot does not catch up. So send those again.
+    // In such a burst, gossip now and then misses a member, and an agent without a snapshot does not catch up. So send
+    // those again.
     await until("the events have arrived", async () => {
       const messages = [...missing].map(async (text) => {
         await agents[0]!.event("deploy", text);

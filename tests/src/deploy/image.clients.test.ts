@@ -1,6 +1,7 @@
 /**
- * Tests the container image as far as that is possible without a container engine: it runs the Dockerfile's installation
- * step in a directory, and then starts what the `docker run` line of the guide would start. It needs the npm registry.
+ * Tests the container image as far as that is possible without a container engine: it runs the Dockerfile's
+ * installation step in a directory, and then starts what the `docker run` line of the guide would start. It needs the
+ * npm registry.
  */
 
 import assert from "node:assert/strict";

@@ -1,4 +1,6 @@
-/** Reads what the container image does from its Dockerfile, so that tests can do the same without a container engine. */
+/**
+ * Reads what the container image does from its Dockerfile, so that tests can do the same without a container engine.
+ */
 
 import assert from "node:assert/strict";
 

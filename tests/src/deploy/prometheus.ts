@@ -1,4 +1,6 @@
-/** A real Prometheus that scrapes a cluster with TLS, and evaluates our alerting rules in seconds instead of minutes. */
+/**
+ * A real Prometheus that scrapes a cluster with TLS, and evaluates our alerting rules in seconds instead of minutes.
+ */
 
 import assert from "node:assert/strict";
 import path from "node:path";

@@ -1,6 +1,7 @@
 /**
- * Differential testing (McKeeman 1998): sends the same random requests to Quorate and to the original, compares the answers
- * field by field, and shrinks a case in which they differ. With several originals, only fields on which they agree count.
+ * Differential testing (McKeeman 1998): sends the same random requests to Quorate and to the original, compares the
+ * answers field by field, and shrinks a case in which they differ. With several originals, only fields on which they
+ * agree count.
  */
 
 import { isDeepStrictEqual } from "node:util";
@@ -86,7 +87,10 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null;
 }
 
-/** Sends requests in order. @param overlaps - Whether a request is sent without waiting for the answer to the previous one. */
+/**
+ * Sends requests in order. @param overlaps - Whether a request is sent without waiting for the answer to the previous
+ * one.
+ */
 export async function pipeline<Request>(
   requests: readonly Request[],
   overlaps: (request: Request, previous: Request) => boolean,

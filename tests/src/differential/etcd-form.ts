@@ -39,7 +39,8 @@ export async function grpcForm(endpoint: string, { path, body, messages }: Excha
     call.on("response", listed("headers")).on("trailers", listed("trailers"));
     const request = Buffer.concat([Buffer.alloc(PREFIX_BYTES), Buffer.from(body)]);
     request.writeUInt32BE(request.length - PREFIX_BYTES, 1);
-    // A watch may send further requests. Any other call must say that it is complete, or newer builds of etcd do not begin it.
+    // A watch may send further requests. Any other call must say that it is complete, or newer builds of etcd do not
+    // begin it.
     if (path.endsWith("/Watch")) call.write(request);
     else call.end(request);
 

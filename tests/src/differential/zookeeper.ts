@@ -53,7 +53,8 @@ export const zookeeper: Protocol<Request> = {
       return { code, events: events.splice(0).toSorted(), result: code === 0 ? result(OPS[call[0]], body) : undefined };
     });
     for (const { connection } of sessions) await connection.endSession();
-    // ZooKeeper's session ids are bigints, which JSON lacks. Rounding is harmless, because they are only compared with zero.
+    // ZooKeeper's session ids are bigints, which JSON lacks. Rounding is harmless, because they are only compared with
+    // zero.
     const json = JSON.stringify(answers, (_, value: unknown) => (typeof value === "bigint" ? Number(value) : value));
     return JSON.parse(json.replaceAll(root, ROOT), (name, value) => {
       if (name.endsWith("zxid")) return value === 0 ? 0 : (zxids.get(value) ?? "end of a session");

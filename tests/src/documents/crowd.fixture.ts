@@ -61,7 +61,9 @@ export class Crowd {
     await Promise.all(this.typists.map(leave));
   }
 
-  /** Checks that no note has lost or doubled anything: each holds its initial text once, and all that was typed into it. */
+  /**
+   * Checks that no note has lost or doubled anything: each holds its initial text once, and all that was typed into it.
+   */
   async check(): Promise<void> {
     for (const note of new Set(this.users.map((user) => user.note))) {
       const response = await fetch(`http://${this.address}/documents/${note}?as=json`, {

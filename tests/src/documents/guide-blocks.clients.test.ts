@@ -157,7 +157,10 @@ test("Python changes one field of an existing document", async (t) => {
   assert.deepEqual(await content.json("notes"), { title: "Menu", dishes: ["Soup"] });
 });
 
-/** Returns a function that runs a block in a new tab of one browser, with the server at `address` in place of the guide's. */
+/**
+ * Returns a function that runs a block in a new tab of one browser, with the server at `address` in place of the
+ * guide's.
+ */
 async function startBrowser(t: TestContext, address: string) {
   // Only the packed package has the build for browsers.
   const installed = new InstalledPackage();

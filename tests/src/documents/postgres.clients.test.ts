@@ -40,7 +40,9 @@ async function newDatabase() {
   const database = await postgres.addDatabase(name);
   const sql = (text: string) => postgres.sql(`SET search_path = quorate_documents, public; ${text}`, name);
   const through = (host: string): string => database.replace(new URL(database).host, host);
-  /** Waits until snapshots have replaced all entries. It skips the time for which entries are kept for slow instances. */
+  /**
+   * Waits until snapshots have replaced all entries. It skips the time for which entries are kept for slow instances.
+   */
   const compacted = () =>
     until(
       "the log is empty",
@@ -138,7 +140,8 @@ test("the guide's change hook, added later, empties the row of a deleted documen
 
 test("an instance continues with the stored tables of version 1", async (t) => {
   const { database, sql, compacted } = await newDatabase();
-  // A document gets its snapshot after five quiet minutes by the database's clock, which never falls behind the log's last time.
+  // A document gets its snapshot after five quiet minutes by the database's clock, which never falls behind the log's
+  // last time.
   const compact = () => sql("UPDATE head SET time_ms = time_ms + 400000").then(compacted);
   await restoreTables({
     tables: DOCUMENT_TABLES,
@@ -394,7 +397,8 @@ test("after a failover that has lost commits, the instances agree, and open edit
   await standby.start(QUICK);
   await standby.sql("SELECT pg_promote()");
   await until(async () => (await a.content.text("closed")) === "kept");
-  // The new log grows beyond the other instance's position before that returns, so the position does not reveal the loss.
+  // The new log grows beyond the other instance's position before that returns, so the position does not reveal the
+  // loss.
   await Promise.all(Array.from({ length: 20 }, (_, at) => a.content.write(`page ${at}`, { text: "new" })));
   proxy.repair("late");
   assert.equal(await until(() => b.content.text("closed")), "kept");

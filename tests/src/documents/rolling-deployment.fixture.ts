@@ -1,6 +1,6 @@
 /**
- * Deploys `examples/editor` twenty times behind a load balancer, without disks, while two people type in real browsers and
- * a crowd types in other notes. Each deployment kills the old instance.
+ * Deploys `examples/editor` twenty times behind a load balancer, without disks, while two people type in real browsers
+ * and a crowd types in other notes. Each deployment kills the old instance.
  */
 
 import assert from "node:assert/strict";

@@ -9,7 +9,10 @@ import type { DocumentChange, DocumentsOptions } from "quorate/node";
 
 import { keyFlags, startInstance, tokenOf } from "./instance.fixture.ts";
 
-/** The documents whose names begin with `snapshot` are in a snapshot or a checkpoint, and the others only in the log after it. */
+/**
+ * The documents whose names begin with `snapshot` are in a snapshot or a checkpoint, and the others only in the log
+ * after it.
+ */
 const PLACES = ["snapshot", "log"] as const;
 const paragraphOf = (text: string) => ({
   default: { type: "doc", content: [{ type: "paragraph", content: [{ type: "text", text }] }] },

@@ -219,7 +219,8 @@ test("the only founder of a grown cluster loses its disk, starts with its first 
   }
   await moveLeader([a, b, c], await c.id());
   await c.hasData();
-  // A sole founder that hears from its members in time simply joins them. So keep them down until it has founded a cluster.
+  // A sole founder that hears from its members in time simply joins them. So keep them down until it has founded a
+  // cluster.
   for (const machine of [a, b, c]) await machine.kill();
   a.wipe();
   a.start(listOf(a));
@@ -362,7 +363,8 @@ test("--force-new-cluster on a member without log entries or saved addresses doe
   assert.equal(await a.process!.ended(), 75, a.process!.stderr);
   assert.match(a.process!.stderr, /is refused, since a cluster with a leader runs on b/);
 
-  // The other members reject a wiped founder that may not rejoin. Its failed start leaves a data directory without log entries.
+  // The other members reject a wiped founder that may not rejoin. Its failed start leaves a data directory without log
+  // entries.
   a.wipe();
   a.variables = { QUORATE_REJOIN: "false" };
   a.start(listOf(a, b, c));

@@ -1,6 +1,7 @@
 /**
- * The gRPC libraries of Python and Node get past a member that has restarted behind a firewall, and outlast a loss of the quorum.
- * Go's library is tested in ../faults, and through Kubernetes in kubernetes/isolated-leader.clients.test.ts.
+ * The gRPC libraries of Python and Node get past a member that has restarted behind a firewall, and outlast a loss of
+ * the quorum. Go's library is tested in ../faults, and through Kubernetes in
+ * kubernetes/isolated-leader.clients.test.ts.
  */
 
 import assert from "node:assert/strict";
@@ -64,7 +65,10 @@ const ROTATING = [
 /** Debian's gRPC for Python tries one address at a time. So it keeps returning to its first member. */
 const ALL = [...ROTATING, [python, "pick_first"]] as const;
 
-/** Connects with each library and policy, with `first` as the first address. Returns a function that lets all of them write. */
+/**
+ * Connects with each library and policy, with `first` as the first address. Returns a function that lets all of them
+ * write.
+ */
 function connectAll(
   t: TestContext,
   cluster: Cluster,

@@ -1,4 +1,7 @@
-/** Three members with TLS and users move from etcd to Quorate and back, by the commands in docs/guides/etcd-migration.md. */
+/**
+ * Three members with TLS and users move from etcd to Quorate and back, by the commands in
+ * docs/guides/etcd-migration.md.
+ */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

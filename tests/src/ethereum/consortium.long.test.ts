@@ -1,4 +1,7 @@
-/** Follows docs/guides/ethereum-consortium.md from the packed package. Every command of the honest organisations comes from that page. */
+/**
+ * Follows docs/guides/ethereum-consortium.md from the packed package. Every command of the honest organisations comes
+ * from that page.
+ */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -37,7 +40,10 @@ function commands(heading: string, index: number = 0): string {
   return block.replaceAll("127.0.0.1", HOST);
 }
 
-/** Turns a command for n1 or f1 into that of the organisation whose validator is `name`, as the guide tells its readers to. */
+/**
+ * Turns a command for n1 or f1 into that of the organisation whose validator is `name`, as the guide tells its readers
+ * to.
+ */
 function asOther(command: string, name: Name): string {
   const renamed = command.replaceAll(/\bn1\b/g, name).replaceAll(/\bf1\b/g, `f${name.slice(1)}`);
   return renamed.replaceAll(/\b7[56]0[04]\b/g, (port) => String(Number(port) + PORT_BASES[name] - PORT_BASES.n1));
@@ -318,7 +324,9 @@ async function addressOf(network: Consortium, name: Name): Promise<string> {
   return (await network.run(`cat ${name}.address`)).trim().toLowerCase();
 }
 
-/** Signs a second history with three founders' keys, in which the payee has 777 wei. The node x1 goes on offering it. */
+/**
+ * Signs a second history with three founders' keys, in which the payee has 777 wei. The node x1 goes on offering it.
+ */
 async function forgeHistory(network: Consortium): Promise<void> {
   const forgers = [
     ["x1", "n4"],
@@ -460,7 +468,10 @@ async function found(network: Consortium): Promise<void> {
   await network.kill("f4");
 }
 
-/** A client of a follower sends a transaction that would take each validator many seconds, and then deploys the largest contract. */
+/**
+ * A client of a follower sends a transaction that would take each validator many seconds, and then deploys the largest
+ * contract.
+ */
 async function sendSlow(): Promise<void> {
   const wallet = createWalletClient({ account: privateKeyToAccount(keyOf(0)), transport: transportOf("f1") });
   // This code calls the precompiled contract for SHA-256 until its gas is used up.

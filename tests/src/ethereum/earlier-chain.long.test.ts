@@ -1,4 +1,7 @@
-/** Checks that this build continues a chain from the data directory and from the backup that an earlier build has written. */
+/**
+ * Checks that this build continues a chain from the data directory and from the backup that an earlier build has
+ * written.
+ */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

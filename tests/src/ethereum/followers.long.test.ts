@@ -33,7 +33,8 @@ test("a follower that is far behind fails the load balancer's check until it has
     const follower = cluster.launch("n2", { "--peers": `${cluster.host}:${cluster.base("n1") + 4}` });
     await cluster.serving("n2");
 
-    // By the follower's clock, it now executes each block 40 s after that was made, as it would with too little processor time.
+    // By the follower's clock, it now executes each block 40 s after that was made, as it would with too little
+    // processor time.
     cluster.setClock("n2", 40_000);
     await follower.until("it says so", async () =>
       /is \d+ s behind the Ethereum chain/.test(await (await health()).text()),

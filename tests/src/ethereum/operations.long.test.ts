@@ -27,7 +27,8 @@ test("under proof of authority, a founder replaces its disk, and the chain conti
     await cluster.start("n2");
     assert.equal(await blockAt(cluster, "n2", 2), second);
 
-    // The backup goes through standard output and input, which can be read only once. consortium.long.test.ts uses a file.
+    // The backup goes through standard output and input, which can be read only once. consortium.long.test.ts uses a
+    // file.
     const file = path.join(cluster.directory, "backup");
     const redirected = (redirection: "<" | ">", ...words: readonly string[]) =>
       run("sh", ["-c", `"$@" ${redirection} "$0"`, file, process.execPath, COMMAND, ...words]);

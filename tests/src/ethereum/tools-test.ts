@@ -1,4 +1,6 @@
-/** Foundry, Hardhat Ignition and viem's `multicall` with default settings, on three validators of which one is killed. */
+/**
+ * Foundry, Hardhat Ignition and viem's `multicall` with default settings, on three validators of which one is killed.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,6 @@
-/** The cells of the table of faults. They are a sample of all combinations, small enough to run in about half an hour. */
+/**
+ * The cells of the table of faults. They are a sample of all combinations, small enough to run in about half an hour.
+ */
 
 import type { ClientName } from "./clients.ts";
 import type { FaultName, ReachName } from "./faults.ts";

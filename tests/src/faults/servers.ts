@@ -1,6 +1,6 @@
 /**
- * The clusters of the table of faults. Quorate and the original get the same flags or the same zoo.cfg, with the default
- * timeouts, and each member runs on a simulated host of its own.
+ * The clusters of the table of faults. Quorate and the original get the same flags or the same zoo.cfg, with the
+ * default timeouts, and each member runs on a simulated host of its own.
  */
 
 import fs from "node:fs";

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Boots the Debian system in the directory ROOT with systemd-nspawn. Killing this process shuts the system down in order.
+# Boots the Debian system in the directory ROOT with systemd-nspawn. Killing this process shuts the system down in
+# order.
 #
 #     boot.sh NAME ROOT CGROUP
 #

@@ -30,7 +30,9 @@ test(
   },
 );
 
-/** Creates a cgroup (version 2) below this process's own, and returns its directory. It is removed when the test ends. */
+/**
+ * Creates a cgroup (version 2) below this process's own, and returns its directory. It is removed when the test ends.
+ */
 function temporaryCgroup(t: TestContext): string {
   const mount = execFileSync("findmnt", ["-nf", "-t", "cgroup2", "-o", "TARGET"], { encoding: "utf8" }).trim();
   const [, own = ""] = /^0::(.*)$/m.exec(fs.readFileSync("/proc/self/cgroup", "utf8")) ?? [];

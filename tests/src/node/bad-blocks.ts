@@ -1,8 +1,8 @@
 /**
  * Makes one block of a node's file of values unreadable, as a failing sector is. Preload it with `--import`.
  *
- * The file `FILE.bad` holds the offset of the block in `FILE`. Reading the block fails with EIO until it has been written.
- * The memory map is not affected, because a test cannot fake a fault there.
+ * The file `FILE.bad` holds the offset of the block in `FILE`. Reading the block fails with EIO until it has been
+ * written. The memory map is not affected, because a test cannot fake a fault there.
  */
 
 import fs from "node:fs";

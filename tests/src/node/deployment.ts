@@ -1,6 +1,6 @@
 /**
- * Runs what the files in `deploy/` run, as plain processes instead of containers: their commands, variables and probes, with
- * addresses and directories of this machine in place of those in the files.
+ * Runs what the files in `deploy/` run, as plain processes instead of containers: their commands, variables and probes,
+ * with addresses and directories of this machine in place of those in the files.
  */
 
 import fs from "node:fs";

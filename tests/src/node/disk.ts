@@ -41,7 +41,9 @@ export function flipBit(file: string): () => void {
   return flip;
 }
 
-/** Damages a node's latest checkpoint and its spare, so that its votes are lost. Returns a function that undoes this. */
+/**
+ * Damages a node's latest checkpoint and its spare, so that its votes are lost. Returns a function that undoes this.
+ */
 export function loseVotes(dataDir: string): () => void {
   const checkpoint = walFiles(dataDir, "checkpoint").at(-1)!;
   const flips = [checkpoint, checkpoint.replace(/checkpoint(-[\d-]+)\.ckpt$/, "spare$1.bin")].map(flipBit);

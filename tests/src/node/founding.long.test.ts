@@ -1,4 +1,7 @@
-/** A cluster is founded once, whatever happens to its founders, its copies and its addresses. The nodes are real processes. */
+/**
+ * A cluster is founded once, whatever happens to its founders, its copies and its addresses. The nodes are real
+ * processes.
+ */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -1,4 +1,7 @@
-/** All volumes are restored, and the two earlier snapshots serve before the latest one boots. The nodes are real processes. */
+/**
+ * All volumes are restored, and the two earlier snapshots serve before the latest one boots. The nodes are real
+ * processes.
+ */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

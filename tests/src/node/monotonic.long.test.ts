@@ -36,7 +36,9 @@ async function tryPost(target: string, request: object): Promise<string> {
   return `${response.status} ${await response.text()}`;
 }
 
-/** Calls gRPC's health check with an empty request. The last byte of the response is the status, and 1 means SERVING. */
+/**
+ * Calls gRPC's health check with an empty request. The last byte of the response is the status, and 1 means SERVING.
+ */
 async function isServingGrpc(address: string): Promise<boolean> {
   const session = http2.connect(`http://${address}`);
   try {

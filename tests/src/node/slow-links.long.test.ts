@@ -57,7 +57,8 @@ test("a snapshot crosses a slow link once, and causes no election", () =>
     const { term } = (await cluster.status(leader)).group;
     const late = cluster.others(leader)[0]!;
     await cluster.process(late).killed();
-    // For two election timeouts, the leader still counts on the member, and would open a snapshot of an earlier state for it.
+    // For two election timeouts, the leader still counts on the member, and would open a snapshot of an earlier state
+    // for it.
     await pause(2 * ELECTION_MS);
     // Write more log than the leader keeps in memory. Compact the history along the way, so that the store keeps only
     // the last three values.

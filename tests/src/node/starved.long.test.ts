@@ -8,7 +8,9 @@ import { until } from "@quorate/testkit/wait";
 
 import { post } from "./requests.ts";
 
-/** A member runs for 50 ms and then stands still for the rest of the second, which is longer than an election timeout. */
+/**
+ * A member runs for 50 ms and then stands still for the rest of the second, which is longer than an election timeout.
+ */
 const [QUOTA_US, PERIOD_US] = [50_000, 1_000_000];
 const WRITES = 30;
 const DEADLINE_MS = 240_000;

@@ -1,4 +1,7 @@
-/** Runs the whole programs of the client's task pages, unchanged and from the packed package, with only `QUORATE_ENDPOINTS` differing. */
+/**
+ * Runs the whole programs of the client's task pages, unchanged and from the packed package, with only
+ * `QUORATE_ENDPOINTS` differing.
+ */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -24,7 +27,10 @@ interface Instance {
   readonly ask: (method: string, route?: string, body?: string) => Promise<string>;
 }
 
-/** Another client in each program's process, because nothing outside can reach `memory://`. Each signal makes it act once. */
+/**
+ * Another client in each program's process, because nothing outside can reach `memory://`. Each signal makes it act
+ * once.
+ */
 const OPERATOR = `import { connect } from "quorate";
   let round = 0;
   process.on("SIGUSR2", async () => {

@@ -152,7 +152,9 @@ test("twenty rolling deployments under load lose no line, and no increment of th
     talking.add(instance);
     return instance;
   };
-  /** Waits until a user has heard all that was said since it came, and checks that nothing came twice or out of order. */
+  /**
+   * Waits until a user has heard all that was said since it came, and checks that nothing came twice or out of order.
+   */
   const hasHeardAll = async (instance: Instance): Promise<void> => {
     const [before, { heard }] = [saidBefore.get(instance)!, instance];
     const due = [...said].filter(([user, last]) => last > (before.get(user) ?? 0));

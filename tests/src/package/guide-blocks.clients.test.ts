@@ -15,7 +15,10 @@ import { linkImports } from "./run-block.ts";
 
 const CONVENTIONS = "docs/reference/conventions.md";
 
-/** Runs a program that may use `assert`, in an empty folder. It must end with status 0, and the result is what it has printed. */
+/**
+ * Runs a program that may use `assert`, in an empty folder. It must end with status 0, and the result is what it has
+ * printed.
+ */
 async function outputOf(t: TestContext, code: string): Promise<string> {
   const cwd = temporaryDirectory(t);
   linkImports(cwd, code);

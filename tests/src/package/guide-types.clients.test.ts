@@ -1,4 +1,7 @@
-/** Compiles every TypeScript block of the users' documentation and every example, against the packed package and the real third-party types. */
+/**
+ * Compiles every TypeScript block of the users' documentation and every example, against the packed package and the
+ * real third-party types.
+ */
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -23,7 +26,9 @@ const EXAMPLE_FILES = execFileSync("git", ["ls-files", "--cached", "--others", "
   encoding: "utf8",
 }).split("\n");
 const EXAMPLES = EXAMPLE_FILES.filter((file) => file.endsWith(".ts")).map(read);
-/** Everything that is compiled. The test of the ORMs' types is here because it needs the same packages as the guides. */
+/**
+ * Everything that is compiled. The test of the ORMs' types is here because it needs the same packages as the guides.
+ */
 const SOURCES: readonly Source[] = [...MODULES, ...EXAMPLES, read("tests/orms/types.ts")];
 /** The code of TypeScript's error for syntax that Node cannot strip. */
 const NOT_ERASABLE = "TS1294";
@@ -35,7 +40,8 @@ test("every block compiles strictly in the context of its page, and so does ever
   t.after(() => installed.remove());
   await installed.install();
   const files = SOURCES.map(({ file, source }) => installed.write(file, source));
-  // An example with a package.json is compiled against its own dependencies, which the peer of the same name has installed.
+  // An example with a package.json is compiled against its own dependencies, which the peer of the same name has
+  // installed.
   for (const manifest of EXAMPLE_FILES.filter((file) => file.endsWith("/package.json"))) {
     // The NestJS shop shares the guides' packages, because the types of two copies of TypeORM do not match.
     if (manifest.includes("nestjs")) continue;

@@ -14,8 +14,8 @@ export const ROOT: string = fileURLToPath(new URL("../../..", import.meta.url));
 /** Timeout of a command. It is long because a command may start several programs on a busy machine. */
 export const COMMAND_MS = 120_000;
 /**
- * The `NODE_OPTIONS` with which this Node runs `.ts` files. As the install page says, a Node that cannot strip types by itself
- * needs tsx.
+ * The `NODE_OPTIONS` with which this Node runs `.ts` files. As the install page says, a Node that cannot strip types by
+ * itself needs tsx.
  */
 export const TYPESCRIPT_OPTIONS: string = Reflect.get(process.features, "typescript")
   ? ""

@@ -1,6 +1,7 @@
 /**
- * Fifty callers in three processes issue invoice numbers under the README's lock, from the packed package, while servers and instances
- * are killed and frozen. No number may come twice. `QUORATE_TEST_INVOICES` is the number of invoices (2,000).
+ * Fifty callers in three processes issue invoice numbers under the README's lock, from the packed package, while
+ * servers and instances are killed and frozen. No number may come twice. `QUORATE_TEST_INVOICES` is the number of
+ * invoices (2,000).
  */
 
 import assert from "node:assert/strict";

@@ -16,8 +16,8 @@ import { COMMAND_MS, InstalledPackage } from "./installed-package.ts";
 
 const NODE = peerFile("node-24", "env/bin/node");
 /**
- * Makes a run last until shortly after the client has begun to close. It reports the end of that run, and the first of Nest's
- * shutdown hooks, in which an application may end its database pool.
+ * Makes a run last until shortly after the client has begun to close. It reports the end of that run, and the first of
+ * Nest's shutdown hooks, in which an application may end its database pool.
  */
 const SPY = `
   import { Quorate } from "quorate";

@@ -1,4 +1,6 @@
-/** Installs the package with each package manager, in its default settings, and uses the client and every kind of node. */
+/**
+ * Installs the package with each package manager, in its default settings, and uses the client and every kind of node.
+ */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

@@ -1,4 +1,7 @@
-/** Takes a fleet with cron jobs through rolling deployments, kills and a failover of its PostgreSQL, with the packed package. */
+/**
+ * Takes a fleet with cron jobs through rolling deployments, kills and a failover of its PostgreSQL, with the packed
+ * package.
+ */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

@@ -2,7 +2,10 @@
 
 import { ENTRY_POINTS } from "./documented-code.ts";
 
-/** TypeScript that loads every entry point, fails over a cluster, and restarts an embedded node. Needs the functions `load` and `same`. */
+/**
+ * TypeScript that loads every entry point, fails over a cluster, and restarts an embedded node. Needs the functions
+ * `load` and `same`.
+ */
 export const TOUR: string = `
   for (const name of ${JSON.stringify(ENTRY_POINTS)}) same(Object.keys(await load(name)).length > 0, true);
   const { Cluster } = await load("quorate/testing");

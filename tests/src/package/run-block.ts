@@ -11,8 +11,8 @@ import { transform } from "esbuild";
 import { ROOT } from "./installed-package.ts";
 
 /**
- * The folders with the packages that the guides import. The ORMs come before the workspaces, because they accept only pools whose types are
- * from their own copy of a driver.
+ * The folders with the packages that the guides import. The ORMs come before the workspaces, because they accept only
+ * pools whose types are from their own copy of a driver.
  */
 const PLACES = [
   // OpenTelemetry's SDK ignores an API package that is newer than its own, which the later folders may have.
@@ -48,7 +48,10 @@ export async function runBlock<Constants = unknown>(code: string, given: object 
   }
 }
 
-/** Links the packages that the code imports, and their types, into a project. A package that the project has already stays. */
+/**
+ * Links the packages that the code imports, and their types, into a project. A package that the project has already
+ * stays.
+ */
 export function linkImports(directory: string, code: string): void {
   const imported = code.match(/(?<=from "|import\(")(@[\w-]+\/)?\w[\w.-]*(?=["/])/g) ?? [];
   for (const name of new Set(["@types/node", ...imported.flatMap((each) => [each, `@types/${each}`])])) {

@@ -19,7 +19,10 @@ const GUIDE = "docs/guides/state-machine.md";
 const OPERATIONS = "docs/guides/state-machine-operations.md";
 const NAMES = ["a", "b", "c"];
 const KEYS = ["k", "l", "m"];
-/** A statement that the test adds. Appending is not idempotent, so a command that was applied twice shows in every later read. */
+/**
+ * A statement that the test adds. Appending is not idempotent, so a command that was applied twice shows in every later
+ * read.
+ */
 const APPEND = "INSERT INTO seats VALUES (?, ?) ON CONFLICT DO UPDATE SET guest = guest || excluded.guest RETURNING *";
 const HOST = ownAddress();
 
@@ -225,7 +228,9 @@ test("existing data is recovered while a client retries and a founder is killed,
   await until(() => onCopy.stderr.includes("founds no cluster"));
   await reset();
 
-  /** Repeats a request while the member is down or the cluster is unavailable, and resolves to the first other answer. */
+  /**
+   * Repeats a request while the member is down or the cluster is unavailable, and resolves to the first other answer.
+   */
   const retry = (name: string, route: string, args?: unknown) =>
     until(async () => {
       const answer = await send(name, route, args).catch(() => undefined);

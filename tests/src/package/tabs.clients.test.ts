@@ -1,4 +1,7 @@
-/** The packed package in Chromium: the example of three tabs, built from its guide, offline sync, and the conformance suites. */
+/**
+ * The packed package in Chromium: the example of three tabs, built from its guide, offline sync, and the conformance
+ * suites.
+ */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -66,7 +69,9 @@ async function newProfile(t: TestContext): Promise<BrowserContext> {
   return profile;
 }
 
-/** Opens a profile that keeps its data on disk, as a user's does. Chromium then stores large values in separate files. */
+/**
+ * Opens a profile that keeps its data on disk, as a user's does. Chromium then stores large values in separate files.
+ */
 async function diskProfile(t: TestContext, name: string): Promise<BrowserContext> {
   const options = { executablePath: CHROMIUM, args: ["--no-sandbox"] };
   const profile = await chromium.launchPersistentContext(path.join(installed.directory, name), options);
@@ -449,7 +454,10 @@ test("the CRDT guide's logout ends the session before any tab reloads, and empti
   assert.deepEqual(await page.evaluate("indexedDB.databases()"), []);
 });
 
-/** Adds items until `isOver` is set, and passes their titles to `confirmSaved`. The titles are long, to cause compactions. */
+/**
+ * Adds items until `isOver` is set, and passes their titles to `confirmSaved`. The titles are long, to cause
+ * compactions.
+ */
 const KEEP_ADDING = `void (window.adding = (async () => {
   while (!window.isOver) {
     const titles = [crypto.randomUUID(), crypto.randomUUID()];

@@ -29,7 +29,10 @@ const CLIENT_PAGES = [
   "docs/guides/service-discovery.md",
   "docs/guides/testing-failover.md",
 ];
-/** The examples below these headings of the client's page connect to servers that the reader has, so they are only compiled. */
+/**
+ * The examples below these headings of the client's page connect to servers that the reader has, so they are only
+ * compiled.
+ */
 const NEED_OTHER_SERVERS = new Set([
   "Connect",
   "Logging",

@@ -1,7 +1,7 @@
 /**
- * Runs the whole program of each task page as it is printed, from the packed package. Each must do its work, and then exit with
- * status 0 on SIGTERM. The programs that need a database are in `examples.long.test.ts` and `sqlite.clients.test.ts`, and those
- * that need a browser are in `tabs.clients.test.ts`.
+ * Runs the whole program of each task page as it is printed, from the packed package. Each must do its work, and then
+ * exit with status 0 on SIGTERM. The programs that need a database are in `examples.long.test.ts` and
+ * `sqlite.clients.test.ts`, and those that need a browser are in `tabs.clients.test.ts`.
  */
 
 import assert from "node:assert/strict";

@@ -75,8 +75,8 @@ export const OPERATIONS: Readonly<Record<string, Fault>> = {
 };
 
 /**
- * Founds the cluster with a single node, adds the three members, and removes the founder. The soak thus runs on a cluster
- * as it is in its second year, in which no member is a founder.
+ * Founds the cluster with a single node, adds the three members, and removes the founder. The soak thus runs on a
+ * cluster as it is in its second year, in which no member is a founder.
  */
 export async function growFromOneNode(cluster: Cluster): Promise<void> {
   const founder = "n0";

@@ -1,7 +1,7 @@
 /**
- * The soak test runs three node processes with all services of a cluster under a light load, and injects one fault after another.
- * Each round injects every fault once and uses fresh clients with their own data. A round's histories are checked at
- * its end and then discarded, so memory does not grow with the test's duration.
+ * The soak test runs three node processes with all services of a cluster under a light load, and injects one fault
+ * after another. Each round injects every fault once and uses fresh clients with their own data. A round's histories
+ * are checked at its end and then discarded, so memory does not grow with the test's duration.
  */
 
 import assert from "node:assert/strict";
@@ -34,7 +34,9 @@ export interface SoakOptions {
   readonly faults: readonly string[];
   /** Multiplies the durations and sizes of faults. */
   readonly scale: number;
-  /** Runs each node on a host of its own. Without this, the nodes share a loopback address and are connected by proxies. */
+  /**
+   * Runs each node on a host of its own. Without this, the nodes share a loopback address and are connected by proxies.
+   */
   readonly hosts?: Hosts | undefined;
   readonly print: (line: string) => void;
   /** Ends the run after the present fault. */

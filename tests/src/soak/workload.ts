@@ -70,7 +70,9 @@ export function operatorVariables(): Variables {
   return { QUORATE_OPERATOR_TOKEN_FILE: process.env["QUORATE_OPERATOR_TOKEN_FILE"] };
 }
 
-/** Repeats `attempt` until it succeeds or an assertion fails. @throws Error "not within …" after {@link PATIENCE_MS}. */
+/**
+ * Repeats `attempt` until it succeeds or an assertion fails. @throws Error "not within …" after {@link PATIENCE_MS}.
+ */
 export async function patiently<T>(what: string, attempt: () => Promise<T>): Promise<T> {
   const deadline = performance.now() + PATIENCE_MS;
   for (;;) {

@@ -1,4 +1,6 @@
-/** Follows the guide's advice on dumps while ten callers commit, and restores each dump with the binary log after it. */
+/**
+ * Follows the guide's advice on dumps while ten callers commit, and restores each dump with the binary log after it.
+ */
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -21,7 +23,9 @@ import { addressOf, rowsAt } from "./sql.ts";
 
 const GUIDE = "docs/guides/transactions.md";
 const { isMySql } = MariaDbServer;
-/** What differs between the servers. MySQL gets GTIDs, because its dump then takes a global lock unless told otherwise. */
+/**
+ * What differs between the servers. MySQL gets GTIDs, because its dump then takes a global lock unless told otherwise.
+ */
 const DIALECT = isMySql
   ? {
       client: "mysql",
@@ -44,7 +48,8 @@ before(async () => {
   const logging = (id: number) => ["--log-bin=log", `--server-id=${id}`, "--sync-binlog=1", ...DIALECT.settings];
   const servers = [...new Set([source, target, dumped])];
   await Promise.all([postgres.start(), ...servers.map((server, index) => server.start(logging(index + 1)))]);
-  // The slow trigger keeps a branch in MariaDB prepared for most of its run. It also fails each tenth run at its commit.
+  // The slow trigger keeps a branch in MariaDB prepared for most of its run. It also fails each tenth run at its
+  // commit.
   await ordersPool.query(`CREATE TABLE orders (id int);
     CREATE FUNCTION verify() RETURNS trigger LANGUAGE plpgsql AS
       'BEGIN PERFORM pg_sleep(0.05); ASSERT NEW.id % 10 <> 0, ''declined''; RETURN NULL; END';
@@ -85,8 +90,8 @@ async function reset(t: TestContext): Promise<void> {
 }
 
 /**
- * Ten callers, whose runs end with an update of one of three busy rows. A run that is rejected, for example because a dump
- * has stalled it, fails the test.
+ * Ten callers, whose runs end with an update of one of three busy rows. A run that is rejected, for example because a
+ * dump has stalled it, fails the test.
  */
 class Shop implements AsyncDisposable {
   sales = 0;

@@ -1,6 +1,6 @@
 /**
- * Runs the SQL and the short blocks of the guides to transactions on PostgreSQL and MariaDB, whose tables already have rows.
- * The blocks that set up each ORM are run by the project in `tests/orms`.
+ * Runs the SQL and the short blocks of the guides to transactions on PostgreSQL and MariaDB, whose tables already have
+ * rows. The blocks that set up each ORM are run by the project in `tests/orms`.
  */
 
 import assert from "node:assert/strict";

@@ -104,7 +104,8 @@ test("an order changes both databases once, or neither, and the list comes from 
 });
 
 test("the other instance finishes the order of one that is killed during its commit", async () => {
-  // A trigger on the marker row holds PostgreSQL's commit, which is the decision, for as long as this test holds the lock.
+  // A trigger on the marker row holds PostgreSQL's commit, which is the decision, for as long as this test holds the
+  // lock.
   await orders.query(`CREATE FUNCTION hold() RETURNS trigger LANGUAGE plpgsql
       AS 'BEGIN SET LOCAL lock_timeout = 0; PERFORM pg_advisory_xact_lock(1); RETURN NULL; END';
     CREATE TRIGGER hold AFTER INSERT ON quorate_tx.branches FOR EACH ROW EXECUTE FUNCTION hold();

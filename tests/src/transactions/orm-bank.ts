@@ -55,7 +55,10 @@ export class OrmBank {
     await this.everywhere(...TABLES);
   }
 
-  /** Starts a database. MariaDB has a binary log. If a PostgreSQL is last, it has the default of no prepared transactions. */
+  /**
+   * Starts a database. MariaDB has a binary log. If a PostgreSQL is last, it has the default of no prepared
+   * transactions.
+   */
   startServer(place: Database): Promise<void> {
     if (place === "loans") return this.servers.loans.start(["--log-bin=log", "--server-id=1", "--sync-binlog=1"]);
     return this.servers[place].start(place === this.last ? ["max_prepared_transactions=0"] : []);

@@ -1,4 +1,6 @@
-/** Runs the tests of the project in `tests/orms`, which is installed apart from the workspaces, on one pair of servers. */
+/**
+ * Runs the tests of the project in `tests/orms`, which is installed apart from the workspaces, on one pair of servers.
+ */
 
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";

@@ -1,4 +1,7 @@
-/** The keys, znodes, locks and transactions of three nodes on the status page, with real clients, users and a killed node. */
+/**
+ * The keys, znodes, locks and transactions of three nodes on the status page, with real clients, users and a killed
+ * node.
+ */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -62,8 +62,8 @@ function syncName(file: string): void {
  * @throws CliError, ServerError
  */
 export async function toStandardOutput(response: AsyncIterable<Buffer>, progress: Progress): Promise<Checked> {
-  // Other commands treat a closed pipe as success (see `onOutputError`), but half a backup is a failure. `write` reports
-  // the error instead.
+  // Other commands treat a closed pipe as success (see `onOutputError`), but half a backup is a failure. `write`
+  // reports the error instead.
   process.stdout.removeAllListeners("error").on("error", () => {});
   const isFile = fs.fstatSync(STDOUT).isFile();
   async function* written(): AsyncGenerator<Buffer, void> {

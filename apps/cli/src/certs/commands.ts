@@ -128,7 +128,10 @@ function isAddress(text: string): boolean {
   return HOST_NAME.test(text) && !/^[\d.]+$/.test(text);
 }
 
-/** An ordinary client's certificate has no DNS name, so it can never pass for a node, not even for one that is added later. */
+/**
+ * An ordinary client's certificate has no DNS name, so it can never pass for a node, not even for one that is added
+ * later.
+ */
 function clientOf(name: string, isOperator: boolean): Holder {
   return { name, hosts: isOperator ? [OPERATOR] : [], isServer: false };
 }

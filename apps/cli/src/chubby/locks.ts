@@ -1,6 +1,6 @@
 /**
- * Chubby's own locks, for `quorate lock` and `quorate elect`. The lock `jobs` is the file `/locks/jobs`, and a name that begins with a slash is
- * used as the path.
+ * Chubby's own locks, for `quorate lock` and `quorate elect`. The lock `jobs` is the file `/locks/jobs`, and a name
+ * that begins with a slash is used as the path.
  */
 
 import { QuorateError } from "@quorate/calls";
@@ -28,7 +28,8 @@ export class ChubbyLocks implements LockClient {
   }
 
   async hold<T>(path: string, work: (lock: Held) => Promise<T>, options: HoldOptions): Promise<T> {
-    // Each attempt has a session of its own. Ending that session releases the lock, and withdraws a request that is still waiting.
+    // Each attempt has a session of its own. Ending that session releases the lock, and withdraws a request that is
+    // still waiting.
     const cell = new Chubby(this.options);
     try {
       const lock = await acquire(cell, path, options);
@@ -37,7 +38,8 @@ export class ChubbyLocks implements LockClient {
       const { signal: held } = lock;
       const isHeld = (): boolean => lock.isHeld && !held.aborted;
       if (!isHeld() || (value !== "" && !(await cell.writeAsHolder(lock, path, value, { signal })))) throw lost(path);
-      // Do not start the work if the caller has cancelled. The work gets only the lock's signal, so nothing would stop it.
+      // Do not start the work if the caller has cancelled. The work gets only the lock's signal, so nothing would stop
+      // it.
       signal.throwIfAborted();
       const result = await work({ token: lock.generation, signal: held });
       if (!isHeld()) throw lost(path);
@@ -63,8 +65,8 @@ export class ChubbyLocks implements LockClient {
 async function acquire(cell: Chubby, path: string, options: HoldOptions): Promise<HeldLock> {
   const { shared, ifFree, lockDelayMs, signal } = options;
   const mode = shared ? "shared" : "exclusive";
-  // A file in /locks is ephemeral, so that locks with ever new names do not fill the cell. Any other path may be one of the
-  // application's files, whose contents must outlast the lock.
+  // A file in /locks is ephemeral, so that locks with ever new names do not fill the cell. Any other path may be one of
+  // the application's files, whose contents must outlast the lock.
   const open = { create: "may", isEphemeral: path.startsWith(LOCKS), lockDelayMs, signal } as const;
   if (!ifFree) return cell.lock(path, { ...open, mode });
   const lock = await (await cell.open(path, open)).tryAcquire({ mode, signal });

@@ -1,6 +1,6 @@
 /**
- * Lets `--endpoints` name any port of a node. Some commands use the HTTP port and others the etcd port, and users should
- * not have to remember which.
+ * Lets `--endpoints` name any port of a node. Some commands use the HTTP port and others the etcd port, and users
+ * should not have to remember which.
  */
 
 import os from "node:os";

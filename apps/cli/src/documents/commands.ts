@@ -1,4 +1,7 @@
-/** `quorate documents ls | export | import | versions | keep | restore | remove-version | delete | revoke | users | undelivered`. */
+/**
+ * `quorate documents ls | export | import | versions | keep | restore | remove-version | delete | revoke | users |
+ * undelivered`.
+ */
 
 import { buffer, text as readText } from "node:stream/consumers";
 

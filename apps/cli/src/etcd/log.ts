@@ -1,4 +1,6 @@
-/** The log of `quorate etcd`. It has the format of etcd's log, so that existing parsers and alerting rules keep working. */
+/**
+ * The log of `quorate etcd`. It has the format of etcd's log, so that existing parsers and alerting rules keep working.
+ */
 
 import { type Translation, usage } from "@quorate/etcd/compat";
 import { createLogger, type Logger } from "@quorate/net/logging";

@@ -1,6 +1,6 @@
 /**
- * Translates etcd's `--initial-cluster` flags: `new` becomes `--cluster`, and `existing` becomes `--join`. Whether an empty
- * member then founds a cluster or joins one is for the admission process to decide.
+ * Translates etcd's `--initial-cluster` flags: `new` becomes `--cluster`, and `existing` becomes `--join`. Whether an
+ * empty member then founds a cluster or joins one is for the admission process to decide.
  */
 
 import { type EtcdOptions, foundingSettingsOf, listOf, type Translation, usage } from "@quorate/etcd/compat";
@@ -31,7 +31,8 @@ export async function membershipOf(translation: Translation, options: EtcdOption
     const own = saved.members.find((member) => member.name === stored);
     // Restored data may lack the member's address (its port is 0). In that case the address comes from the flags.
     const cluster = listOf(stored === name ? urls.cluster : [{ ...urls.advertised, name: stored }]);
-    // The founding settings matter only if the first start has ended before the founding. The saved members are the founders then.
+    // The founding settings matter only if the first start has ended before the founding. The saved members are the
+    // founders then.
     const founders = Array.from(saved.members, (member) => ({ ...member, isSecure: urls.advertised.isSecure }));
     const foundingSettings = readOrigin(dataDir) === undefined ? foundingSettingsOf(founders) : "";
     return { flags: { name: stored, ...(own?.port === 0 && { cluster }) }, foundingSettings };

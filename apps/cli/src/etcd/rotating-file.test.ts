@@ -17,8 +17,8 @@ async function translated(...args: readonly string[]) {
 }
 
 /**
- * Returns a temporary folder for one log. A member keeps its log open until it exits, but Windows cannot remove a folder
- * with an open file. So the file that was last opened for appending is closed when the test ends.
+ * Returns a temporary folder for one log. A member keeps its log open until it exits, but Windows cannot remove a
+ * folder with an open file. So the file that was last opened for appending is closed when the test ends.
  */
 function logFolder(t: TestContext): string {
   const folder = temporaryDirectory(t);

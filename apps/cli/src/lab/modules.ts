@@ -60,8 +60,8 @@ async function loadError(file: string, cause: unknown, hint: string): Promise<Ru
 }
 
 /**
- * Lets an older Node import TypeScript, if the module's project has tsx. The user's `--import=tsx` is not enough, because it has
- * no effect in the worker threads that run the simulations.
+ * Lets an older Node import TypeScript, if the module's project has tsx. The user's `--import=tsx` is not enough,
+ * because it has no effect in the worker threads that run the simulations.
  */
 async function enableTypeScript(file: string): Promise<void> {
   if (canImportTypeScript) return;

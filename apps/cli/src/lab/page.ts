@@ -75,8 +75,8 @@ export async function lab(
  * Decides what the page shows for a protocol, a recorded simulation (a run), a module or a trace file.
  *
  * The page simulates the protocols that it has a picture of, so a URL fragment is enough for them. A run that a user
- * played by hand needs no prefix. Other runs get the prefix `run/`, which opens a view that explains them. Everything else is
- * simulated here, and the page draws its trace.
+ * played by hand needs no prefix. Other runs get the prefix `run/`, which opens a view that explains them. Everything
+ * else is simulated here, and the page draws its trace.
  * @throws CliError if `given` is invalid.
  */
 export async function viewOf(given: string): Promise<{ readonly address: string; readonly trace?: TraceFile }> {

@@ -1,4 +1,7 @@
-/** What the lock commands need of a service. PostgreSQL, etcd and ZooKeeper get it from the client library, and Chubby from its own client. */
+/**
+ * What the lock commands need of a service. PostgreSQL, etcd and ZooKeeper get it from the client library, and Chubby
+ * from its own client.
+ */
 
 import { QuorateError } from "@quorate/calls";
 import { connect, type Keys, type Lock, type LockStatus } from "@quorate/client";

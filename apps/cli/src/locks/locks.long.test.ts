@@ -62,9 +62,9 @@ test("commands under a lock", NEEDS_SIGNALS, async (t) => {
   await t.test("a candidate that is stopped between Chubby's grant and its command does not start it", async (t) => {
     const file = ["/primary", "--endpoints", urls.chubby];
     await ask("file", "set", ...file, "nobody");
-    // After it gets the lock, a candidate writes its name into the file, and only then starts its command. Chubby delays a
-    // write until all clients have dropped the file from their caches. So pausing a client that has cached the file keeps
-    // the candidate between those two steps.
+    // After it gets the lock, a candidate writes its name into the file, and only then starts its command. Chubby
+    // delays a write until all clients have dropped the file from their caches. So pausing a client that has cached the
+    // file keeps the candidate between those two steps.
     const watch = new Running(t, ["file", "watch", ...file]);
     await watch.line((line) => line === "nobody");
     watch.pause();

@@ -46,7 +46,9 @@ export function killTree(child: ChildProcess): void {
   if (status !== 0) child.kill();
 }
 
-/** Searches for a program as `cmd.exe` does: in the working directory and on the PATH, with each extension in PATHEXT. */
+/**
+ * Searches for a program as `cmd.exe` does: in the working directory and on the PATH, with each extension in PATHEXT.
+ */
 function findProgram(name: string): string | undefined {
   const { PATH = "", PATHEXT = EXTENSIONS } = process.env;
   const directories = /[\\/]/.test(name) ? [""] : ["", ...PATH.replaceAll('"', "").split(";")];

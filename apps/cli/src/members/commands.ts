@@ -1,4 +1,7 @@
-/** `quorate members add | promote | step-down | remove | update`, which change the members of a cluster, and `quorate resume`. */
+/**
+ * `quorate members add | promote | step-down | remove | update`, which change the members of a cluster, and
+ * `quorate resume`.
+ */
 
 import { parseAddress } from "@quorate/net";
 import { HTTP, PEER, ServerError } from "@quorate/server/settings";

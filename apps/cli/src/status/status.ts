@@ -68,8 +68,8 @@ interface Chain {
   /** For how many seconds the next block has been due. An idle chain can have an old block without being late. */
   readonly overdue: number;
   /**
-   * Whether all nodes are unhealthy although their consensus groups report no problem. The Ethereum chain must then be the
-   * cause.
+   * Whether all nodes are unhealthy although their consensus groups report no problem. The Ethereum chain must then be
+   * the cause.
    */
   readonly isUnserved: boolean;
 }
@@ -133,8 +133,8 @@ function failuresOf({ nodes }: Survey): readonly string[] {
 }
 
 /**
- * Whether the cluster is healthy: there is only one, every group can commit and has no alarm, no service has failed, and the blockchain
- * keeps producing blocks. If there are no groups, every node must be healthy instead.
+ * Whether the cluster is healthy: there is only one, every group can commit and has no alarm, no service has failed,
+ * and the blockchain keeps producing blocks. If there are no groups, every node must be healthy instead.
  */
 export function works(seen: Survey): boolean {
   const { groups, nodes } = seen;

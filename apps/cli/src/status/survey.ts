@@ -97,8 +97,8 @@ export async function survey({ endpoints, given, tls }: Endpoints): Promise<Surv
 }
 
 /**
- * Whether this node has to fetch the other members' status for us, because their ports may require credentials that only a
- * member has. That is so if we reached it through its Unix socket, or if the members report on their peer ports.
+ * Whether this node has to fetch the other members' status for us, because their ports may require credentials that
+ * only a member has. That is so if we reached it through its Unix socket, or if the members report on their peer ports.
  */
 function mustRelay({ endpoint, result }: EndpointStatus): boolean {
   if (result.type !== "report") return false;

@@ -1,4 +1,7 @@
-/** `quorate up`: runs a cluster, or the validators of a chain, on this machine, one process per node, until it is stopped. */
+/**
+ * `quorate up`: runs a cluster, or the validators of a chain, on this machine, one process per node, until it is
+ * stopped.
+ */
 
 import fs from "node:fs";
 import path from "node:path";
@@ -135,7 +138,8 @@ async function plan(flags: UpFlags): Promise<Plan> {
     const source = resolved.sourceOf("portBase");
     throw new ServerError({ code: "setting", source, value: portBase, allowed });
   }
-  // A chain's nodes have a folder of their own, because they cannot use the directories of a cluster that ran here before.
+  // A chain's nodes have a folder of their own, because they cannot use the directories of a cluster that ran here
+  // before.
   const dataDir = path.resolve(resolved.values.dataDir, isChain ? "chain" : "");
   const authority = certFile === "" ? undefined : trustedCaFile || certFile;
   const members = localMembers(count, HOST, portBase);

@@ -1,6 +1,6 @@
 /**
- * `quorate zookeeper`: runs a server from a `zoo.cfg`, rehearses the conversion of its data, converts it back, and imports
- * and exports trees in ZooKeeper's format.
+ * `quorate zookeeper`: runs a server from a `zoo.cfg`, rehearses the conversion of its data, converts it back, and
+ * imports and exports trees in ZooKeeper's format.
  */
 
 import { mkdirSync, writeFileSync } from "node:fs";

@@ -134,8 +134,8 @@ export class ZooKeeperProcess {
   }
 
   /**
-   * Converts ZooKeeper's files, if there are any. A server that comes too late to found the ensemble with them begins empty
-   * instead, and gets the tree from the leader.
+   * Converts ZooKeeper's files, if there are any. A server that comes too late to found the ensemble with them begins
+   * empty instead, and gets the tree from the leader.
    */
   private async withData(place: ServerPlacement): Promise<ServerPlacement> {
     const { config } = this;
@@ -211,7 +211,9 @@ export class ZooKeeperProcess {
     rmSync(path.join(config.dataDir, INITIALIZE), { force: true });
   }
 
-  /** Until a server with converted data has a leader, looks whether it should begin with another server's data instead. */
+  /**
+   * Until a server with converted data has a leader, looks whether it should begin with another server's data instead.
+   */
   private async watch(place: ServerPlacement, signal: AbortSignal, onFatal: (error: Error) => void): Promise<void> {
     const hasEnded = (): boolean => signal.aborted;
     const own = stateIn(place.dataDir);

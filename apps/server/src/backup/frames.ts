@@ -1,4 +1,6 @@
-/** The frames of a server's backup. Backups are kept for years, so the frame kinds and their meaning must never change. */
+/**
+ * The frames of a server's backup. Backups are kept for years, so the frame kinds and their meaning must never change.
+ */
 
 import { createReadStream } from "node:fs";
 import { buffer } from "node:stream/consumers";

@@ -1,7 +1,7 @@
 /**
- * Backs up and restores the services that keep their data outside of the replicated logs, such as a blockchain. A backup
- * stores such data in the same frames as a group's snapshot, so it is checked, counted and streamed in the same way. Only
- * the service itself can read the pieces.
+ * Backs up and restores the services that keep their data outside of the replicated logs, such as a blockchain. A
+ * backup stores such data in the same frames as a group's snapshot, so it is checked, counted and streamed in the same
+ * way. Only the service itself can read the pieces.
  */
 
 import type { GroupState, SavedState } from "@quorate/host";

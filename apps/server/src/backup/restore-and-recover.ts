@@ -100,8 +100,8 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
   const groups = bumpRevisions(restoringOwnData(saved, fresh, hints), bumpRevision);
   const { id, services, accessFlags } = checked.cluster;
   const clusterToken = options.clusterToken ?? checked.cluster.clusterToken;
-  // Two backups can agree in index and term, so only the id tells their states apart. A restore replaces no cluster, because
-  // it may only be a copy beside the original.
+  // Two backups can agree in index and term, so only the id tells their states apart. A restore replaces no cluster,
+  // because it may only be a copy beside the original.
   const origin = { state: bumpRevision === 0 ? id : `${id}+${bumpRevision}`, replaces: [] };
   await writeMember({ name, dataDir: fresh, founders: names, clusterToken, origin }, groups);
   fs.rmSync(copy, { force: true });

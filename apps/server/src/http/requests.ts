@@ -64,8 +64,9 @@ export async function fetchStatus(endpoint: string, options: RequestOptions): Pr
 }
 
 /**
- * Gets the status of members, in their order. One that is down should not hold the others up, so the timeout is short. But
- * the leaders know better than a timeout who is running, so those whom they vouch for are asked again with more patience.
+ * Gets the status of members, in their order. One that is down should not hold the others up, so the timeout is short.
+ * But the leaders know better than a timeout who is running, so those whom they vouch for are asked again with more
+ * patience.
  * @param known - The reports that the caller has already. Their members are not asked again.
  */
 export async function fetchStatuses(

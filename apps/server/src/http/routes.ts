@@ -84,8 +84,8 @@ function viewRoutes(options: RoutesOptions): readonly (readonly [string, Route])
  * The routes that other members call on the peer port. None of them reveals a service's data.
  *
  * With `/members/claim`, a starting node takes over a member slot that an operator has reserved. The route needs no
- * further credential here, because anyone who can connect to the peer port can already act as a member. `/members/add` is
- * for a node with `--join-as`, and needs an operator's credential as it does on the HTTP port.
+ * further credential here, because anyone who can connect to the peer port can already act as a member. `/members/add`
+ * is for a node with `--join-as`, and needs an operator's credential as it does on the HTTP port.
  */
 export function memberRoutes(options: NodeRoutes): HttpHandler {
   const { operations, rules, hostNames } = options;

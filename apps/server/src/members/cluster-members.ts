@@ -236,7 +236,10 @@ function memberAt(name: string, address: string): Member | undefined {
   return place && { name, ...place };
 }
 
-/** Pads the numbers in a name, so that n2 comes before n10. `Intl.Collator` could do that too, but it slows a node's start. */
+/**
+ * Pads the numbers in a name, so that n2 comes before n10. `Intl.Collator` could do that too, but it slows a node's
+ * start.
+ */
 function sortKey(name: string): string {
   return name.toLowerCase().replaceAll(/\d+/g, (digits) => digits.padStart(20, "0"));
 }

@@ -1,7 +1,7 @@
 /**
  * Joins an existing cluster. The node asks the members over HTTP for the cluster's settings and member list, and waits
- * until an operator has added it. Until then, it serves nothing and does not write to its disk. That only supplies settings
- * and addresses: the admission process then decides whether the node at those addresses is its cluster.
+ * until an operator has added it. Until then, it serves nothing and does not write to its disk. That only supplies
+ * settings and addresses: the admission process then decides whether the node at those addresses is its cluster.
  *
  * An operator may have added a member by address only (an "unstarted member"). The node with that address then claims
  * the slot. This is the only way to join under the name of a removed member.
@@ -34,7 +34,9 @@ export interface JoinOptions {
   /** The members to ask, each as `HOST:PEERPORT` or `http://HOST:PORT`. */
   readonly contacts: readonly string[];
   readonly request: RequestOptions;
-  /** The peer address at which the node adds itself to the cluster. If undefined, it waits until an operator adds it. */
+  /**
+   * The peer address at which the node adds itself to the cluster. If undefined, it waits until an operator adds it.
+   */
   readonly joinAs?: string | undefined;
   /** Whether the members answer HTTP requests on their peer ports, as those inside an application do. */
   readonly sharesPeerPort?: boolean;
@@ -79,8 +81,8 @@ async function attempt(options: JoinOptions): Promise<Step> {
 }
 
 /**
- * Whether a node can describe its cluster. One that is still starting may not list all consensus groups yet, and one without
- * voters belongs to no cluster itself.
+ * Whether a node can describe its cluster. One that is still starting may not list all consensus groups yet, and one
+ * without voters belongs to no cluster itself.
  */
 export function canDescribeCluster({ reason, groups }: NodeReport): boolean {
   return reason !== STARTING && (groups.length === 0 || groups.some(({ voters }) => voters.length > 0));

@@ -52,8 +52,9 @@ export function withAnnounced(members: readonly KnownMember[], { announced }: No
 }
 
 /**
- * Loads the saved HTTP ports, client URLs and aliases into a node before it connects to its peers, because a member that is down or
- * whose disk is quarantined announces nothing. A damaged file is ignored, because the members announce themselves again.
+ * Loads the saved HTTP ports, client URLs and aliases into a node before it connects to its peers, because a member
+ * that is down or whose disk is quarantined announces nothing. A damaged file is ignored, because the members announce
+ * themselves again.
  */
 export function recallAnnounced(dataDir: string, { announced }: Node): void {
   const saved = ADDRESSES_FILE.tryRead(dataDir);

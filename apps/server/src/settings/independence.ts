@@ -1,7 +1,7 @@
 /**
- * An independent node belongs to no cluster, because its service finds other nodes by itself and does not trust them, as a
- * blockchain does. The members of a cluster must trust each other, so everything that would make such a node
- * a member is refused.
+ * An independent node belongs to no cluster, because its service finds other nodes by itself and does not trust them,
+ * as a blockchain does. The members of a cluster must trust each other, so everything that would make such a node a
+ * member is refused.
  */
 
 import { ethereum, lacksValidators, loadLocalChain } from "@quorate/ethereum/service";

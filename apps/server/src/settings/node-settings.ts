@@ -37,15 +37,17 @@ export interface CompleteSettings extends NodeSettings, Certificates {
    * share.
    */
   readonly membership: "founder" | "joined" | "joining";
-  /** Set if the node belongs to no cluster, because its service finds other nodes by itself. It describes such a node. */
+  /**
+   * Set if the node belongs to no cluster, because its service finds other nodes by itself. It describes such a node.
+   */
   readonly independence?: string | undefined;
   /** The cluster-wide settings that the user gave explicitly, as opposed to defaults. */
   readonly given: Partial<Pick<NodeSettings, "cluster" | "clusterToken" | "consensus" | "services">>;
   /** Returns the number on which a port should listen, or 0 for any free port. */
   readonly portOf: (port: NamedPort) => number;
   /**
-   * Where the peer port of a node inside an application listens. `host` then applies only to the ports for clients. The members
-   * send their HTTP requests to each other's peer ports, so that no other port has to be open to the network.
+   * Where the peer port of a node inside an application listens. `host` then applies only to the ports for clients. The
+   * members send their HTTP requests to each other's peer ports, so that no other port has to be open to the network.
    */
   readonly peerListener?: Address | undefined;
   /** The settings of each service, by its name. */
@@ -86,8 +88,8 @@ const CERTIFICATE_FILES: readonly FileSetting[] = [
 
 /**
  * Resolves and validates a node's settings from flags, environment variables and the configuration file.
- * @param overrides - Settings that Quorate's own flags cannot express. They come from etcd's or ZooKeeper's configuration, or
- *   from the options of a node inside an application.
+ * @param overrides - Settings that Quorate's own flags cannot express. They come from etcd's or ZooKeeper's
+ *   configuration, or from the options of a node inside an application.
  * @throws ServerError that names the first invalid setting.
  */
 export function nodeSettings(
@@ -102,14 +104,16 @@ export function nodeSettings(
   const saved = readSavedCluster(dataDir);
   const independence = independenceOf(values.services, sources);
   if (independence !== undefined) checkIndependent(independence, resolved, sources, saved);
-  // A founder that has its data needs no `--join`, and must not wait for an answer: after a power cut, all members would
-  // wait for each other. It also remembers the other founders, so its `--cluster` is free to list the present members.
+  // A founder that has its data needs no `--join`, and must not wait for an answer: after a power cut, all members
+  // would wait for each other. It also remembers the other founders, so its `--cluster` is free to list the present
+  // members.
   const clusterIdentity = saved === undefined && given("cluster") ? readAdmissionState(dataDir)?.cluster : undefined;
   const isFounder = saved === undefined && (values.join.length === 0 || clusterIdentity !== undefined);
   const portOf = readPorts(resolved, sources);
   const { peerListener } = overrides;
   const alone = { name: values.name, host: peerListener?.host ?? overrides.host ?? values.host, port: portOf(PEER) };
-  // No other member ever dials a node that runs alone, so loopback will do if it listens on all addresses, as in a container.
+  // No other member ever dials a node that runs alone, so loopback will do if it listens on all addresses, as in a
+  // container.
   const own = values.join.length === 0 && isAnyAddress(alone.host) ? { ...alone, host: "127.0.0.1" } : alone;
   const cluster = values.cluster.length === 0 ? [own] : values.cluster;
   // A node with listeners of its own may be known to the others under another port, as it is behind NAT.

@@ -67,17 +67,22 @@ const reportSchema = v.object({
   /** Set if the node never belongs to a cluster. It describes such a node, as in "a node with --peers". */
   independence: v.optional(text),
   /**
-   * Set if the node's disk takes no part: because it is `outdated` or damaged, because another cluster has replaced its own (`clusterReplaced`), or
-   * `empty` and not admitted yet.
+   * Set if the node's disk takes no part: because it is `outdated` or damaged, because another cluster has replaced its
+   * own (`clusterReplaced`), or `empty` and not admitted yet.
    */
   absence: v.optional(v.picklist(["outdated", "clusterReplaced", "empty"])),
   /** The peer address that `--cluster` gives this node, if the log has another one. */
   movedTo: v.optional(text),
   /** The cluster token, which joining nodes read from here. */
   clusterToken: v.optional(text, ""),
-  /** `state` is the id of the cluster's initial state, or "" if it began empty. `terms` has the settings that its founders agreed on. */
+  /**
+   * `state` is the id of the cluster's initial state, or "" if it began empty. `terms` has the settings that its
+   * founders agreed on.
+   */
   origin: v.optional(v.object({ state: text, terms: v.string() })),
-  /** Set while the cluster could resume after most of its disks were rolled back: the member whose disk it would keep. */
+  /**
+   * Set while the cluster could resume after most of its disks were rolled back: the member whose disk it would keep.
+   */
   resumeSource: v.optional(text),
   /** The time since the cluster has resumed from rolled-back disks, if it has. */
   resumedAgoMs: v.optional(count),

@@ -1,6 +1,6 @@
 /**
- * Watches the free space on the node's disk and its use of memory. Running out of either stops the node without notice, so
- * the log, the status and the metrics report a shortage while the operator can still act.
+ * Watches the free space on the node's disk and its use of memory. Running out of either stops the node without notice,
+ * so the log, the status and the metrics report a shortage while the operator can still act.
  */
 
 import fs from "node:fs";
@@ -64,7 +64,9 @@ export class Resources {
     return { diskFreeBytes: freeBytes, shortages: report };
   }
 
-  /** Measures the disk and logs shortages. It never rejects, and does nothing while an earlier call waits for the disk. */
+  /**
+   * Measures the disk and logs shortages. It never rejects, and does nothing while an earlier call waits for the disk.
+   */
   async check(): Promise<void> {
     if (this.isMeasuring) return;
     this.isMeasuring = true;

@@ -1,4 +1,6 @@
-/** The Quizzes view. It shows either the list of quizzes, which the code calls lessons, or one quiz with its questions. */
+/**
+ * The Quizzes view. It shows either the list of quizzes, which the code calls lessons, or one quiz with its questions.
+ */
 
 import { render } from "preact";
 

@@ -12,7 +12,10 @@ import { type Conditions, conditionsOf, withoutInternals } from "../trace/timeli
 import { Navigation } from "./navigation.tsx";
 import { Problem } from "./problem.tsx";
 
-/** The number of events that are drawn at first, and that "Show earlier steps" adds. A trace can have far too many to draw. */
+/**
+ * The number of events that are drawn at first, and that "Show earlier steps" adds. A trace can have far too many to
+ * draw.
+ */
 const PAGE = 300;
 const MOVES: Readonly<Record<string, number>> = { ArrowUp: -1, ArrowDown: 1 };
 

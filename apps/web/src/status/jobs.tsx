@@ -1,4 +1,7 @@
-/** Shows the scheduled jobs of `q.every`. It reads their keys with the reader's permissions, and describes them as `q.jobs` does. */
+/**
+ * Shows the scheduled jobs of `q.every`. It reads their keys with the reader's permissions, and describes them as
+ * `q.jobs` does.
+ */
 
 import { type JobStatus, jobStatus, listKey, queueKey, scheduleText } from "@quorate/client/jobs";
 import { messageOf } from "@quorate/kernel";

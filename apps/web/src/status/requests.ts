@@ -66,8 +66,8 @@ export function usePolled<T>(
 }
 
 /**
- * Calls `load` again and again while the page is visible, and returns the latest answer. It returns undefined until the first answer
- * arrives.
+ * Calls `load` again and again while the page is visible, and returns the latest answer. It returns undefined until the
+ * first answer arrives.
  * @param request - A text that changes whenever `load` would ask for something else.
  */
 export function useRepeated<T>(

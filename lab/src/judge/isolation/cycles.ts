@@ -57,8 +57,8 @@ function lower(low: Map<number, number>, node: number, value: number): void {
 }
 
 /**
- * Returns a shortest cycle within the strongly connected component `component`. The cycle's first edge must have one of the
- * types in `first`, and all its other edges one of the types in `then`.
+ * Returns a shortest cycle within the strongly connected component `component`. The cycle's first edge must have one of
+ * the types in `first`, and all its other edges one of the types in `then`.
  */
 export function cycle(
   graph: Graph,

@@ -2,8 +2,8 @@
  * An immutable sequence, as a B-tree whose branches count their items. An edit copies only the nodes on the way to its
  * position, and shares all others with the previous version, so it takes logarithmic time wherever it happens.
  *
- * Nodes split when they are full and disappear when they are empty. They are never merged, because a deletion cannot make
- * the tree deeper.
+ * Nodes split when they are full and disappear when they are empty. They are never merged, because a deletion cannot
+ * make the tree deeper.
  */
 
 /** A sequence is either a leaf, which is a plain array of items, or a branch. */

@@ -1,5 +1,6 @@
 /**
- * The snapshot of a stored value. It is written and read in small pieces, so that a large state never blocks the event loop.
+ * The snapshot of a stored value. It is written and read in small pieces, so that a large state never blocks the event
+ * loop.
  *
  * A snapshot has one JSON row on each line. A large container is opened by one row, filled by further ones, and closed:
  *

@@ -14,7 +14,10 @@ export type Container = StoredArray | StoredObject;
 export type StoredArray = readonly unknown[] | LargeArray;
 export type StoredObject = Readonly<Record<string, unknown>> | LargeObject;
 
-/** A property of a large object. `order` is higher for keys that were added later, because JavaScript lists keys in that order. */
+/**
+ * A property of a large object. `order` is higher for keys that were added later, because JavaScript lists keys in that
+ * order.
+ */
 export type Entry = readonly [key: string, order: number, value: unknown];
 
 export class LargeArray {

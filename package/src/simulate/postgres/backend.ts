@@ -11,8 +11,8 @@ import type pg from "pg";
 import { encode, fieldOf, Framer, typeOf, valuesOf } from "./wire.ts";
 
 /**
- * For each request that gets an answer, the types of the messages that end this answer. The requests are Query, Sync and
- * FunctionCall, and then Parse, Bind, Close, Describe and Execute ("Message Flow" in PostgreSQL's manual).
+ * For each request that gets an answer, the types of the messages that end this answer. The requests are Query, Sync
+ * and FunctionCall, and then Parse, Bind, Close, Describe and Execute ("Message Flow" in PostgreSQL's manual).
  */
 const LAST_ANSWERS: Readonly<Record<string, string>> = {
   Q: "Z",
@@ -110,7 +110,10 @@ export class Backend {
     return (this.answer ??= new Promise((resolve) => (this.onAnswered = resolve)));
   }
 
-  /** Runs queries of our own, and returns the first column of their rows. Only notifications and errors stay in `output`. */
+  /**
+   * Runs queries of our own, and returns the first column of their rows. Only notifications and errors stay in
+   * `output`.
+   */
   async ask(...queries: readonly string[]): Promise<string[]> {
     const before = this.output.length;
     this.send(queries.map((sql) => encode("Q", `${sql}\0`)));

@@ -1,6 +1,7 @@
 /**
  * Lets a database follow virtual time. Each database has its own catalog, so we can rename the built-in `now()` and its
- * relatives in ours, and create functions with their names, without touching any other database or the application's SQL.
+ * relatives in ours, and create functions with their names, without touching any other database or the application's
+ * SQL.
  *
  * The server still knows the real time at which each transaction and statement began, so our functions only translate.
  * Whenever virtual time has moved, we record a _tick_ before the server gets more work: the real time, and the virtual
@@ -21,7 +22,9 @@ import { fieldOf } from "./wire.ts";
 /** Only the current run needs its ticks, but emptying their table is too slow to do before each short run. */
 const MAX_TICKS = 10_000;
 
-/** Our objects are in `pg_catalog`, so that migration tools and `snapshot.ts` do not take them for the application's. */
+/**
+ * Our objects are in `pg_catalog`, so that migration tools and `snapshot.ts` do not take them for the application's.
+ */
 const STORAGE = `
   SET LOCAL allow_system_table_mods = on;
   SET LOCAL search_path = pg_catalog;
@@ -31,14 +34,19 @@ const STORAGE = `
   SELECT setval('quorate_real_us', 0), setval('quorate_virtual_ms', ${ORIGIN_MS});
   GRANT SELECT ON quorate_ticks, quorate_real_us, quorate_virtual_ms TO PUBLIC`;
 
-/** If our transactions were serializable, which a database's settings can ask for, they would conflict with the hosts'. */
+/**
+ * If our transactions were serializable, which a database's settings can ask for, they would conflict with the hosts'.
+ */
 const PREPARE_TICK = `
   SET default_transaction_isolation = 'read committed';
   PREPARE tick (bigint) AS INSERT INTO pg_catalog.quorate_ticks VALUES (
     setval('quorate_real_us', (extract(epoch FROM quorate_real_clock_timestamp()) * 1000000)::bigint),
     setval('quorate_virtual_ms', $1))`;
 
-/** Replaces a built-in function by one that translates its result. Ours keep the volatility, on which query plans depend. */
+/**
+ * Replaces a built-in function by one that translates its result. Ours keep the volatility, on which query plans
+ * depend.
+ */
 const translated = (name: string, volatility: string): string => `
   ALTER FUNCTION ${name} RENAME TO quorate_real_${name};
   CREATE FUNCTION ${name}() RETURNS timestamptz ${volatility} PARALLEL SAFE LANGUAGE plpgsql AS $$
@@ -61,10 +69,11 @@ const FUNCTIONS = `
   CREATE OR REPLACE FUNCTION age(timestamp) RETURNS interval STABLE RETURN age(now()::date::timestamp, $1)`;
 
 /**
- * `CURRENT_TIMESTAMP` and its like are keywords, which the server evaluates without a look at the catalog. But Prisma and
- * Knex make them the defaults of columns, so after each change to the schema we replace them there. We work on the server's
- * own rendering of a default, in which a word in capitals and outside of quotes is always a keyword. A precision, as in
- * `CURRENT_TIMESTAMP(3)`, ends up as that of the cast. The replica role keeps our `ALTER TABLE` from firing the trigger again.
+ * `CURRENT_TIMESTAMP` and its like are keywords, which the server evaluates without a look at the catalog. But Prisma
+ * and Knex make them the defaults of columns, so after each change to the schema we replace them there. We work on the
+ * server's own rendering of a default, in which a word in capitals and outside of quotes is always a keyword. A
+ * precision, as in `CURRENT_TIMESTAMP(3)`, ends up as that of the cast. The replica role keeps our `ALTER TABLE` from
+ * firing the trigger again.
  */
 const DEFAULTS = `
   CREATE FUNCTION quorate_replace_defaults() RETURNS event_trigger LANGUAGE plpgsql
@@ -90,7 +99,10 @@ export class DatabaseClock {
   private ticks = 0;
   private backend!: Backend;
 
-  /** Prepares an empty database. This must come before `setup`, because defaults and views refer to functions by their OIDs. */
+  /**
+   * Prepares an empty database. This must come before `setup`, because defaults and views refer to functions by their
+   * OIDs.
+   */
   static async install(client: pg.Client): Promise<DatabaseClock> {
     if ((await client.query("SELECT WHERE current_setting('is_superuser')::bool")).rowCount === 0) {
       const text = `postgres.clock "virtual" needs a role with SUPERUSER, because it replaces now() in the simulation's own database. The role "${client.user}" lacks that right.`;

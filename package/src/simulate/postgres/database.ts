@@ -20,7 +20,9 @@ import { settingFlag } from "./wire.ts";
 const MAX_IDLE = 24;
 const OBJECT_IN_USE = "55006";
 
-/** What a run can leave behind without firing a trigger: prepared transactions, and large objects, whose `gid` is NULL. */
+/**
+ * What a run can leave behind without firing a trigger: prepared transactions, and large objects, whose `gid` is NULL.
+ */
 const LEFTOVERS = `
   SELECT quote_literal(gid) AS gid FROM pg_prepared_xacts WHERE database = current_database()
   UNION ALL (SELECT NULL FROM pg_largeobject_metadata LIMIT 1)`;
@@ -42,7 +44,9 @@ export class Database {
   private readonly template = `${this.name}_template`;
   /** The databases that we have created, which are the only ones that we drop. */
   private readonly created = new Set<string>();
-  /** The settings that `setup` has given the template. A copy does not inherit them, so each login passes them as flags. */
+  /**
+   * The settings that `setup` has given the template. A copy does not inherit them, so each login passes them as flags.
+   */
   private settings = "";
   private snapshot: Snapshot | undefined;
   /** What the snapshot's triggers have announced since the last reset. */
@@ -89,7 +93,10 @@ export class Database {
     await this.clock?.start(await this.acquire("-c application_name=quorate_clock"));
   }
 
-  /** Returns a backend with a fresh session. `options` holds its settings, in the form of libpq's parameter of that name. */
+  /**
+   * Returns a backend with a fresh session. `options` holds its settings, in the form of libpq's parameter of that
+   * name.
+   */
   async acquire(options: string): Promise<Backend> {
     let backend = this.idle.findLast((each) => each.options === options && !each.isClosed);
     this.idle = this.idle.filter((each) => each !== backend);

@@ -7,7 +7,8 @@
  * when it is in a deadlock or its timeout has passed, and give the client the server's usual error.
  *
  * If a commit wakes several statements that wait for one row, they race inside the server, and the seed does not decide
- * who wins. The order of the lock's queue does not help, because the waiters leave that queue to find the row's new version.
+ * who wins. The order of the lock's queue does not help, because the waiters leave that queue to find the row's new
+ * version.
  */
 
 import { setImmediate } from "node:timers/promises";
@@ -186,7 +187,8 @@ class PostgresHost {
       // backends are busy, we trust an answer only when we get it twice in a row.
       const answer = JSON.stringify([...blockers]);
       const isQuiet = [...blockers.values()].every((pids) => pids.length > 0);
-      // What a backend sent before it began to wait may still be unread in its socket. Node reads it before an immediate.
+      // What a backend sent before it began to wait may still be unread in its socket. Node reads it before an
+      // immediate.
       if (isQuiet && (busy.length === 1 || answer === before)) return setImmediate(blockers);
       before = answer;
     }

@@ -26,7 +26,9 @@ export class Session {
   private readonly database: Database;
   private readonly framer = new Framer();
   private hasListened = false;
-  /** Whether the client has ever sent the name of a timeout. Only then do we spend time on reading the timeouts again. */
+  /**
+   * Whether the client has ever sent the name of a timeout. Only then do we spend time on reading the timeouts again.
+   */
   private maySetTimeouts = false;
   /** The error that the client gets in place of "canceling statement due to user request". */
   private cancelReason: Buffer | undefined;

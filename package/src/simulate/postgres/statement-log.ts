@@ -3,7 +3,9 @@
 import { shown } from "../traffic-log.ts";
 import { fieldOf, stringsOf, typeOf, valuesOf } from "./wire.ts";
 
-/** A longer statement loses its middle, where ORMs list columns, and keeps its end, where the conditions and locks are. */
+/**
+ * A longer statement loses its middle, where ORMs list columns, and keeps its end, where the conditions and locks are.
+ */
 const SHOWN_CHARACTERS = 240;
 const SHOWN_ROWS = 2;
 const SHOWN_VALUES = 8;
@@ -12,7 +14,9 @@ export class StatementLog {
   private readonly note: (text: string) => void;
   /** The statement that the client has sent last. */
   private latest = "";
-  /** The statements that have not ended, oldest first. `S` stands for a Sync, `Q` for a Query and `E` for an Execute. */
+  /**
+   * The statements that have not ended, oldest first. `S` stands for a Sync, `Q` for a Query and `E` for an Execute.
+   */
   private readonly pending: { readonly type: string; readonly text: string }[] = [];
   /** The SQL of each prepared statement, by its name. */
   private readonly prepared = new Map<string, string>();

@@ -1,8 +1,8 @@
 /**
  * The rules of Clique (EIP-225): a fixed set of signers takes turns, and a majority of them adds or removes others.
  *
- * A block of the signer in turn weighs 2, any other 1, and the heaviest chain wins. A signer may sign one of any ⌊N/2⌋+1
- * consecutive blocks, so a minority of N signers cannot build a long chain.
+ * A block of the signer in turn weighs 2, any other 1, and the heaviest chain wins. A signer may sign one of any
+ * ⌊N/2⌋+1 consecutive blocks, so a minority of N signers cannot build a long chain.
  */
 
 import { type Ballot, endsEpoch, isUseful, withBallot } from "../ballots.ts";

@@ -64,8 +64,8 @@ const WANTED_PER_SECOND = 8 << 20;
 const MESSAGE_BYTES = 1 << 20;
 
 /**
- * Finds a few neighbours among any number of nodes, and spreads transactions. Pass its output `neighbours` to the engine, which
- * then announces blocks to them.
+ * Finds a few neighbours among any number of nodes, and spreads transactions. Pass its output `neighbours` to the
+ * engine, which then announces blocks to them.
  *
  * @example
  * const gossip = new ChainGossip(fakeCrypto); // requests: `contacts` once, then `spread`

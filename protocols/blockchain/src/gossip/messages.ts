@@ -26,8 +26,9 @@ export type GossipMessage =
 
 export type GossipRequest =
   /**
-   * Replaces the list of peers (the other validators), like the engine's request of the same name. The `pinned` nodes are
-   * neighbours until the next such request, beside those that this node finds. They are never replaced or advertised.
+   * Replaces the list of peers (the other validators), like the engine's request of the same name. The `pinned` nodes
+   * are neighbours until the next such request, beside those that this node finds. They are never replaced or
+   * advertised.
    */
   | { readonly type: "peers"; readonly peers: readonly NodeId[]; readonly pinned?: readonly NodeId[] }
   /**
@@ -59,7 +60,9 @@ export type GossipVocabulary = VocabularyOf<{
   Output: GossipOutput;
 }>;
 
-/** The most hashes or transactions in one message. It is low because each transaction costs the check of a signature. */
+/**
+ * The most hashes or transactions in one message. It is low because each transaction costs the check of a signature.
+ */
 export const MESSAGE_ITEMS = 1_024;
 
 /** The numeric tags are part of the wire format: add new ones, but never renumber them. */

@@ -32,8 +32,8 @@ export interface StakeConfig extends ChainConfig {
    */
   readonly growthMs: number;
   /**
-   * The size of the largest block that may be proposed, with its header. It bounds the memory that a faulty proposer can
-   * take up. Must be the same on every node, and execution must build smaller payloads.
+   * The size of the largest block that may be proposed, with its header. It bounds the memory that a faulty proposer
+   * can take up. Must be the same on every node, and execution must build smaller payloads.
    */
   readonly proposalBytes: number;
   /** Interval at which votes are retransmitted. */
@@ -49,8 +49,8 @@ export interface StakeConfig extends ChainConfig {
    */
   readonly downtimeBlocks: number;
   /**
-   * Changes of the periods, `proposeMs` or the validators from given heights on, lowest first. Must be the same on every node. One may
-   * be added at a restart, but only for a height at which no node has a block yet.
+   * Changes of the periods, `proposeMs` or the validators from given heights on, lowest first. Must be the same on
+   * every node. One may be added at a restart, but only for a height at which no node has a block yet.
    */
   readonly transitions: readonly Transition[];
 }

@@ -20,7 +20,9 @@ interface Candidate {
 export class HeightProposals {
   private readonly byRound: Map<number, KnownProposal> = new Map();
   private readonly candidates: Map<Hash, Candidate> = new Map();
-  /** The rounds whose proposer has signed a block that breaks a rule. It gets no second try, as each check takes time. */
+  /**
+   * The rounds whose proposer has signed a block that breaks a rule. It gets no second try, as each check takes time.
+   */
   private readonly refused: Set<number> = new Set();
 
   add(proposal: Proposal, hash: Hash, isOwn: boolean): void {

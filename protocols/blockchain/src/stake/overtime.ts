@@ -1,6 +1,6 @@
 /**
- * Keeps a faulty validator from stalling the chain with blocks that are slow to execute (stake-L3). Gas does not bound that
- * time well: some instructions take a hundred times as long as others for the same gas.
+ * Keeps a faulty validator from stalling the chain with blocks that are slow to execute (stake-L3). Gas does not bound
+ * that time well: some instructions take a hundred times as long as others for the same gas.
  *
  * Correct proposers make slow blocks too, so one such block is always executed. The time beyond the proposal timeout is
  * its proposer's _overtime_. After too much overtime, that proposer's next blocks get no more time than the others
@@ -10,7 +10,10 @@
 import { RateLimiter } from "../rate-limiter.ts";
 import type { Address, Hash } from "../crypto.ts";
 
-/** In the long run, a proposer's blocks may exceed their time by this many milliseconds in each second, on all nodes together. */
+/**
+ * In the long run, a proposer's blocks may exceed their time by this many milliseconds in each second, on all nodes
+ * together.
+ */
 const OVERTIME_PER_SECOND = 100;
 
 export class Overtime {

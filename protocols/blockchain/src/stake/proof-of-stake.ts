@@ -250,8 +250,9 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   }
 
   /**
-   * Gives up a lock that was taken before a transition replaced this height's validators, unless a quorum of the new ones
-   * backs it too. The others could never be convinced of such a block, so keeping it would stop the chain for good.
+   * Gives up a lock that was taken before a transition replaced this height's validators, unless a quorum of the new
+   * ones backs it too. The others could never be convinced of such a block, so keeping it would stop the chain for
+   * good.
    */
   private dropFormerLock(): void {
     const { locked } = this;
@@ -501,8 +502,8 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
 
   /**
    * Checks another validator's proposal, and passes its block on for validation. A proposal that breaks a rule is
-   * ignored, so the round ends without a block. Its sender may be correct, and only have another clock or other settings.
-   * Returns false if the proposal is forged or malformed.
+   * ignored, so the round ends without a block. Its sender may be correct, and only have another clock or other
+   * settings. Returns false if the proposal is forged or malformed.
    */
   private receiveProposal(ctx: Ctx, proposal: Proposal): boolean {
     const { round, block, validRound } = proposal;
@@ -584,7 +585,9 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     return signVote(this.config.crypto, this.chain, this.config.signer!, vote);
   }
 
-  /** Records one vote, and keeps evidence if it contradicts an earlier one. Returns false if no correct node sends it. */
+  /**
+   * Records one vote, and keeps evidence if it contradicts an earlier one. Returns false if no correct node sends it.
+   */
   private receiveVote(ctx: Ctx, vote: Vote): boolean {
     const { round, kind, voter, hash } = vote;
     if (vote.height !== this.height) return false;

@@ -39,7 +39,9 @@ function headerOf(height: number, proposer: string, seal: Partial<StakeSeal>): H
 const FOUR = ["a", "b", "c", "d"].map((address) => ({ address, power: 1 }));
 const START = rules.initial(headerOf(0, "", { updates: FOUR }));
 
-/** Applies one block proposed by `a` for each seal. Returns the resulting validators, or the rule that a block breaks. */
+/**
+ * Applies one block proposed by `a` for each seal. Returns the resulting validators, or the rule that a block breaks.
+ */
 function follow(...seals: readonly Partial<StakeSeal>[]): string {
   let state: StakeState = START;
   for (const seal of seals) {

@@ -30,7 +30,9 @@ export interface StakeRulesConfig extends Pick<
   readonly chain: Hash;
 }
 
-/** Only this many failed rounds of a height are attributed, because each takes longer to work out than the one before. */
+/**
+ * Only this many failed rounds of a height are attributed, because each takes longer to work out than the one before.
+ */
 const MISSED_MAX = 100;
 
 export class StakeRules implements Rules<StakeState> {
@@ -171,8 +173,8 @@ export class StakeRules implements Rules<StakeState> {
   }
 
   /**
-   * Returns the validators whose turn it was in a round that ended without this block, once for each such round. A quorum
-   * has signed the deciding round's number, so no single validator can make another look absent.
+   * Returns the validators whose turn it was in a round that ended without this block, once for each such round. A
+   * quorum has signed the deciding round's number, so no single validator can make another look absent.
    */
   missedBy(last: StakeState, { proposer, proof }: Header): readonly Address[] {
     const { validators } = withTransition(this.config.transitions, last);

@@ -1,6 +1,6 @@
 /**
- * Changes that the operators of all nodes have agreed on outside the chain, and that apply from a given height. They are
- * the only way to replace validators once too many keys are lost for a vote.
+ * Changes that the operators of all nodes have agreed on outside the chain, and that apply from a given height. They
+ * are the only way to replace validators once too many keys are lost for a vote.
  */
 
 import { checkOptionNames, type OptionNames } from "@quorate/kernel";
@@ -17,8 +17,8 @@ export interface Transition {
   /** The validators that decide on that block, in place of those before. Open votes on validators are discarded. */
   readonly validators?: readonly Address[];
   /**
-   * Names a restart from a backup, which undoes the final blocks from this height on. No earlier restart may have had this
-   * name. Signatures for those heights cover it, so the undone blocks and their votes are worthless afterwards.
+   * Names a restart from a backup, which undoes the final blocks from this height on. No earlier restart may have had
+   * this name. Signatures for those heights cover it, so the undone blocks and their votes are worthless afterwards.
    */
   readonly restart?: string;
   /** Replace the settings with these names. */
@@ -52,8 +52,9 @@ export function checkTransitions(transitions: readonly Transition[], hasStakes: 
 }
 
 /**
- * Returns the state that governs the block after `state` (stake-R8). A transition is applied here, and not to the stored
- * state after the block before, because a chain that has stopped has stored that state before anybody wrote the transition.
+ * Returns the state that governs the block after `state` (stake-R8). A transition is applied here, and not to the
+ * stored state after the block before, because a chain that has stopped has stored that state before anybody wrote the
+ * transition.
  */
 export function withTransition(transitions: readonly Transition[], state: StakeState): StakeState {
   const named = transitions.find(({ height }) => height === state.height + 1)?.validators;

@@ -11,9 +11,9 @@
  * The other databases then commit from the last to the first, like nested transactions. So a lock in one database is
  * held until the later ones have committed, and can guard their data too.
  *
- * If the decider's answer is lost or is an error, the client looks for that row. If there is none, it inserts a row with
- * the same name that refuses the transaction. This is the last agent optimization of Samaras et al., _Two-phase commit
- * optimizations and tradeoffs in the commercial environment_ (1993).
+ * If the decider's answer is lost or is an error, the client looks for that row. If there is none, it inserts a row
+ * with the same name that refuses the transaction. This is the last agent optimization of Samaras et al., _Two-phase
+ * commit optimizations and tradeoffs in the commercial environment_ (1993).
  */
 
 import type { Outcome, TxId } from "../outcome.ts";
@@ -76,7 +76,8 @@ const STEPS = {
 
 /**
  * The deciding branch takes its claim only if the prepares last this long. Recovery looks for a claim only once it has
- * seen a branch in two polls, which are further apart. If it still comes too early, that costs a retry and nothing else.
+ * seen a branch in two polls, which are further apart. If it still comes too early, that costs a retry and nothing
+ * else.
  */
 const CLAIM_MS = 250;
 

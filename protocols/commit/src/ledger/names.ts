@@ -3,8 +3,8 @@
  * appended; the result is also the name of the branch there. Names contain only letters, digits and dots, because some
  * drivers strip other characters. They have at most 64 bytes, which is MariaDB's limit.
  *
- * The prefix `q.` is the version of this form. A later form must have another prefix, such as `q2.`, because this version
- * then neither ends its branches nor removes its marker rows.
+ * The prefix `q.` is the version of this form. A later form must have another prefix, such as `q2.`, because this
+ * version then neither ends its branches nor removes its marker rows.
  *
  * A _ledger_ is the table in which a database records its decisions, and `LEDGER` is an id of that database. It keeps
  * recovery from asking a different database that merely has the same name in its application. The deadline fences

@@ -72,8 +72,8 @@ export interface Marker {
 }
 
 /**
- * The answer to the deciding commit. It is `unknown` if the answer was lost. An `error` does not prove a rollback either,
- * because it may come from a proxy that has lost its server after passing the commit on.
+ * The answer to the deciding commit. It is `unknown` if the answer was lost. An `error` does not prove a rollback
+ * either, because it may come from a proxy that has lost its server after passing the commit on.
  */
 export type CommitAnswer = "committed" | "unknown" | { readonly error: unknown };
 
@@ -81,8 +81,9 @@ export type CommitAnswer = "committed" | "unknown" | { readonly error: unknown }
 export interface ResourceBranch {
   /**
    * Takes a lock that is named after the transaction, and that the database releases when this branch or its session
-   * ends. The deciding branch does this if the other branches are slow to prepare, so that recovery can tell a client that is
-   * still working from one that has died. Atomicity does not depend on the lock, because only the marker row decides.
+   * ends. The deciding branch does this if the other branches are slow to prepare, so that recovery can tell a client
+   * that is still working from one that has died. Atomicity does not depend on the lock, because only the marker row
+   * decides.
    */
   claim?(): Reply<void>;
   /** Makes the work durable without committing it. After an error the branch can only be aborted. */
@@ -109,7 +110,9 @@ export const ANSWER_MS = 5000;
 /** Maximum number of transactions in one query. */
 const BATCH = 1000;
 
-/** {@link Resource.committed} in batches: one query for all transactions could exceed the packet limit of the database. */
+/**
+ * {@link Resource.committed} in batches: one query for all transactions could exceed the packet limit of the database.
+ */
 export function* committedAt(participant: Resource, txs: readonly TxId[]): Task<ReadonlySet<TxId>> {
   const committed = new Set<TxId>();
   for (let first = 0; first < txs.length; first += BATCH) {

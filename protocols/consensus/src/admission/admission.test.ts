@@ -415,7 +415,9 @@ test("the peers' positions are stored every five seconds, and before the node st
   assert.deepEqual(positions, [0, 20, 30]);
 });
 
-/** Simulates nodes that host no group. `start` starts one whose settings list these members, and lets two seconds pass. */
+/**
+ * Simulates nodes that host no group. `start` starts one whose settings list these members, and lets two seconds pass.
+ */
 function withoutGroups(config: Partial<AdmissionConfig>) {
   const statuses = new Map<NodeId, AdmissionStatus>();
   let [starts, contacts] = [0, contactsOf(FOUNDERS)];

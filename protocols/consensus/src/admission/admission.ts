@@ -3,12 +3,13 @@
  * and the rules.
  *
  * Consensus assumes that its members never forget a vote, and that there is only one of each. But operators wipe, copy
- * and roll back disks, and addresses sometimes lead to foreign nodes. Every node runs this process beside its groups, and
- * lets it say which of them may start, and with whom they may exchange messages.
+ * and roll back disks, and addresses sometimes lead to foreign nodes. Every node runs this process beside its groups,
+ * and lets it say which of them may start, and with whom they may exchange messages.
  *
  * The process has no requests and responses between nodes. Each node sends its peers a {@link Report} of all that it
  * knows. After any input it goes through the rules in {@link Admission.onIdle}, stores what it has concluded, and
- * outputs its {@link AdmissionStatus}. Reports and outputs wait for the disk (rule K4 of kernel/PROTOCOL.md), so nobody acts on what a crash could undo.
+ * outputs its {@link AdmissionStatus}. Reports and outputs wait for the disk (rule K4 of kernel/PROTOCOL.md), so nobody
+ * acts on what a crash could undo.
  */
 
 import { demand, type NodeId, type Process, type RequestId } from "@quorate/kernel";
@@ -195,8 +196,8 @@ export class Admission implements Process<AdmissionVocabulary> {
     if (isAnswer) return;
     peer.echo = report.challenge;
     if (isVerified) return;
-    // The sender may be a new run of the member, so challenge whoever is at its address. It may also be a copy that runs
-    // elsewhere, so answer it directly too. The answer tells it whether it is outdated, but has no challenge.
+    // The sender may be a new run of the member, so challenge whoever is at its address. It may also be a copy that
+    // runs elsewhere, so answer it directly too. The answer tells it whether it is outdated, but has no challenge.
     peer.repeat();
     this.peers.answer(ctx, peer, this.reportBody, report.run);
   }
@@ -281,7 +282,10 @@ export class Admission implements Process<AdmissionVocabulary> {
     this.change({ cluster, memberships: mergedMemberships([], groups), diskId: name, isAdmitted: true, view: [] });
   }
 
-  /** Whether a report shows that founding would be wrong: its sender has a cluster that this disk could join, or restored data. */
+  /**
+   * Whether a report shows that founding would be wrong: its sender has a cluster that this disk could join, or
+   * restored data.
+   */
   private forbidsFounding(report: Report): boolean {
     const mismatch = this.mismatchWith(report);
     return mismatch === undefined ? report.hasServed : mismatch === "otherState" && this.config.origin.state === "";
@@ -334,8 +338,8 @@ export class Admission implements Process<AdmissionVocabulary> {
       return this.adopt(other);
     }
     const evidence = { peer: other.name, clusterId: other.cluster!.id };
-    // If this cluster has had another disk of that member, the operator may have given up the older cluster on purpose. Then only
-    // the operator knows which cluster counts, so the node stops, but can start again once that disk is gone.
+    // If this cluster has had another disk of that member, the operator may have given up the older cluster on purpose.
+    // Then only the operator knows which cluster counts, so the node stops, but can start again once that disk is gone.
     const disks = this.configurations.flatMap(members).filter((id) => hasHadDisk(own, id));
     if (hasServed && includesMember(disks, other.name)) this.volatileStop = { type: "maybeSecondCluster", ...evidence };
     else this.change({ quarantine: { type: "secondCluster", ...evidence } });
@@ -345,10 +349,12 @@ export class Admission implements Process<AdmissionVocabulary> {
   protected yieldToSuccessor(ctx: Ctx): void {
     for (const report of this.reports) {
       if (!this.isSuccessor(report.name, predecessorsOf(report), ctx.now)) continue;
-      // Without `answers`, the comparison is the same whether the successor has reached this node or has only answered it.
+      // Without `answers`, the comparison is the same whether the successor has reached this node or has only answered
+      // it.
       const isAwaited = listsMember(report, ctx.self, undefined) && this.hasSameAddresses({ ...report, answers: "" });
       this.markClusterReplaced(report.name, isAwaited);
-      // The successor awaits this member's next disk. Keep the data until it has a leader to admit that, and really reaches this node.
+      // The successor awaits this member's next disk. Keep the data until it has a leader to admit that, and really
+      // reaches this node.
       const canAdmit = isAwaited && report.hasLeader && report.answers === "";
       if (canAdmit && this.state.isAdmitted) this.volatileStop = { type: "diskReplaced" };
     }
@@ -359,7 +365,8 @@ export class Admission implements Process<AdmissionVocabulary> {
   }
 
   /**
-   * Stores that the cluster of `peer` has replaced this one. Otherwise the old members would serve again whenever `peer` is down.
+   * Stores that the cluster of `peer` has replaced this one. Otherwise the old members would serve again whenever
+   * `peer` is down.
    * @param isAwaited - Whether the successor lists this member, so that the node may stay up until it can rejoin.
    */
   private markClusterReplaced(peer: NodeId, isAwaited: boolean): void {
@@ -367,18 +374,21 @@ export class Admission implements Process<AdmissionVocabulary> {
     // A node that was serving until now stops in any case, because its application may still be acting as the leader.
     const isServing = this.hasLeader && !this.isQuarantined;
     if (!isAwaited || isServing) this.volatileStop = { type: "clusterReplacedMustExit", peer };
-    // A disk that no group has admitted holds no data, and may still go over to the successor (admission-A2). An outdated disk
-    // stores the replacement too, because the old cluster could otherwise resume from it (admission-A11).
+    // A disk that no group has admitted holds no data, and may still go over to the successor (admission-A2). An
+    // outdated disk stores the replacement too, because the old cluster could otherwise resume from it (admission-A11).
     if (!isAdmitted || (quarantine !== undefined && quarantine.type !== "outdated")) return;
     this.change({ quarantine: { type: "clusterReplaced", peer } });
   }
 
-  /** Quarantines the disk if a member has seen a later state of this disk, or a leader contradicts its log (admission-A5). */
+  /**
+   * Quarantines the disk if a member has seen a later state of this disk, or a leader contradicts its log
+   * (admission-A5).
+   */
   protected noticeLostData(): void {
     const reporters = this.trusted.filter((report) => isOutdated(this.state, report));
-    // A disk that the memberships do not list may belong to a copy of the whole cluster, which has run on elsewhere. But it may also
-    // have been admitted after this disk's snapshot. So it is trusted if it answers at a member's address, and either another
-    // disk agrees, or this node has long been without a leader.
+    // A disk that the memberships do not list may belong to a copy of the whole cluster, which has run on elsewhere.
+    // But it may also have been admitted after this disk's snapshot. So it is trusted if it answers at a member's
+    // address, and either another disk agrees, or this node has long been without a leader.
     const unlisted = reporters.find((report) => {
       return this.isKnown(report.name, this.configurations) && (reporters.length > 1 || this.isNewMember(report));
     });
@@ -405,7 +415,10 @@ export class Admission implements Process<AdmissionVocabulary> {
     }
   }
 
-  /** Draws an id for a disk that has not founded the cluster, and notices when a group lists it or another one (admission-A3). */
+  /**
+   * Draws an id for a disk that has not founded the cluster, and notices when a group lists it or another one
+   * (admission-A3).
+   */
   protected updateDiskId(ctx: Ctx, cluster: ClusterIdentity): void {
     const { name, diskId, isAdmitted, quarantine } = this.state;
     const listed = idsIn(this.configurations, name);
@@ -424,9 +437,10 @@ export class Admission implements Process<AdmissionVocabulary> {
   }
 
   /**
-   * Begins the groups that are new to the cluster, with its present members (admission-A7). That takes two rounds, in each of
-   * which all voters must report the same memberships. The first shows that nobody has made another proposal, and the second that
-   * everybody has this one. So the group begins only when it no longer matters which voter is removed or loses its disk, and learners need not be asked.
+   * Begins the groups that are new to the cluster, with its present members (admission-A7). That takes two rounds, in
+   * each of which all voters must report the same memberships. The first shows that nobody has made another proposal,
+   * and the second that everybody has this one. So the group begins only when it no longer matters which voter is
+   * removed or loses its disk, and learners need not be asked.
    */
   private beginGroups(): void {
     if (this.isQuarantined || !this.voters.includes(this.state.diskId)) {
@@ -456,7 +470,9 @@ export class Admission implements Process<AdmissionVocabulary> {
     return presentMembers(configurationsOf(this.state)).voters;
   }
 
-  /** Lets the cluster go on from the latest log if all voters are present, and too many are quarantined (admission-A11). */
+  /**
+   * Lets the cluster go on from the latest log if all voters are present, and too many are quarantined (admission-A11).
+   */
   private resume(ctx: Ctx): void {
     const reports = this.reports.filter(({ cluster }) => cluster?.id === this.state.cluster!.id);
     const plan = (this.plan = this.volatileStop ? undefined : this.planAmong([this.reportBody, ...reports]));
@@ -499,8 +515,8 @@ export class Admission implements Process<AdmissionVocabulary> {
       else if (peer.report !== undefined) this.accept(peer, peer.report, trusted.includes(peer.report));
     }
     if (!hasLeft(configurations, ctx.self)) this.memberAt = ctx.now;
-    // A cluster without any group never has a leader. It counts as having served once two members have accepted each other, or
-    // at once if it has only one.
+    // A cluster without any group never has a leader. It counts as having served once two members have accepted each
+    // other, or at once if it has only one.
     const isFormed = this.config.foundsAlone || this.peers.all.some((peer) => peer.isOpen);
     if (this.hasLeader) this.leaderSeenTick = this.ticks;
     const { hasServed, lastSeen, memberships } = this.state;
@@ -515,8 +531,8 @@ export class Admission implements Process<AdmissionVocabulary> {
 
   /**
    * Accepts the messages of the run at a member's address, if its disk has lost nothing and has not been replaced
-   * (admission-A6). A disk that waits to be admitted is accepted too. It runs no group yet, but the node's processes without a log
-   * should not have to wait for a majority of the members.
+   * (admission-A6). A disk that waits to be admitted is accepted too. It runs no group yet, but the node's processes
+   * without a log should not have to wait for a majority of the members.
    */
   protected accept(peer: Peer, report: Report, isTrusted: boolean): void {
     const { run } = report;
@@ -565,8 +581,9 @@ export class Admission implements Process<AdmissionVocabulary> {
   }
 
   /**
-   * Whether a node has become a member while this one was away. Normally a leader brings that news. But if the members that
-   * this node knows are gone, the majority may consist of this node and new ones, so it has to take their word for it.
+   * Whether a node has become a member while this one was away. Normally a leader brings that news. But if the members
+   * that this node knows are gone, the majority may consist of this node and new ones, so it has to take their word for
+   * it.
    */
   protected isNewMember({ name, diskId, memberships }: Report): boolean {
     if (this.ticks - this.leaderSeenTick < LEADERLESS_TICKS || hasLeft(this.configurations, name)) return false;
@@ -602,9 +619,9 @@ export class Admission implements Process<AdmissionVocabulary> {
   }
 
   /**
-   * Whether a node runs where this node's settings have its member, although the member has been seen at the other address
-   * that the log has. The host tries both, because the whole cluster may have moved. But a machine from which the member has
-   * moved away must not be able to displace it (admission-A9).
+   * Whether a node runs where this node's settings have its member, although the member has been seen at the other
+   * address that the log has. The host tries both, because the whole cluster may have moved. But a machine from which
+   * the member has moved away must not be able to displace it (admission-A9).
    */
   private isAtFormerAddress({ name, address }: Report): boolean {
     const addressOf = (contacts: readonly Contact[]) => contacts.find((contact) => contact.name === name)?.address;
@@ -633,7 +650,9 @@ export class Admission implements Process<AdmissionVocabulary> {
     return [initialConfiguration({ voters: contacts.map(({ name }) => name) })];
   }
 
-  /** Whether a membership or the host lists a member. A removed one still has its certificate, but is no longer trusted. */
+  /**
+   * Whether a membership or the host lists a member. A removed one still has its certificate, but is no longer trusted.
+   */
   private isKnown(name: NodeId, configurations: readonly Configuration[]): boolean {
     if (idsIn(configurations, name).length > 0) return true;
     return this.contacts.some((contact) => contact.name === name) && !hasLeft(configurations, name);
@@ -651,7 +670,9 @@ export class Admission implements Process<AdmissionVocabulary> {
     this.state = { ...this.state, ...changes };
   }
 
-  /** Stores the persistent state if it has changed. If only the peers' positions have, that waits until a save is due. */
+  /**
+   * Stores the persistent state if it has changed. If only the peers' positions have, that waits until a save is due.
+   */
   private store(ctx: Ctx): void {
     const ignored = this.isSaveDue ? undefined : "position";
     if (!isSame(this.state, this.last.state, ignored)) ctx.persist((this.last.state = this.state));

@@ -46,7 +46,9 @@ export function nextId(id: NodeId, random: number): NodeId {
   return `${nameOf(id)}#${digits.join("")}`;
 }
 
-/** Whether an id is a vacancy with a tag, which has replaced a quarantined disk. A plain name alone does not show that. */
+/**
+ * Whether an id is a vacancy with a tag, which has replaced a quarantined disk. A plain name alone does not show that.
+ */
 export function isVacancy(id: NodeId): boolean {
   return tagOf(id).endsWith("0".repeat(DIGITS));
 }

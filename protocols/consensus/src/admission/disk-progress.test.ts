@@ -5,7 +5,9 @@ import { type DiskProgress, hasLostData, type RunHistory, restarted } from "./di
 
 const seen: DiskProgress = { directory: "d", runCount: 3, run: "c", startedMs: 0, position: 70 };
 
-/** Starts a disk again several times. Its first new start finds the log at `position`, and each run writes 100 records. */
+/**
+ * Starts a disk again several times. Its first new start finds the log at `position`, and each run writes 100 records.
+ */
 function after(disk: DiskProgress, position: number, times: number): RunHistory {
   let lineage: RunHistory = { disk, earlier: [] };
   for (let i = 0; i < times; i++) lineage = restarted(lineage, `run ${i}`, position + 100 * i, 0);

@@ -1,12 +1,14 @@
 /**
- * Describes how far a disk has been written. A disk cannot tell that it is an older copy of itself, so the other members
- * record its progress, and compare it at each of its starts (admission-A5).
+ * Describes how far a disk has been written. A disk cannot tell that it is an older copy of itself, so the other
+ * members record its progress, and compare it at each of its starts (admission-A5).
  */
 
 import { type Codec, type Fields, list, struct, text, uint } from "@quorate/kernel";
 
 export interface DiskProgress {
-  /** The random id of the data directory, which is drawn when that is first used. It is neither a path nor the disk id. */
+  /**
+   * The random id of the data directory, which is drawn when that is first used. It is neither a path nor the disk id.
+   */
   readonly directory: string;
   /** How often a node has started from this disk. */
   readonly runCount: number;
@@ -14,7 +16,10 @@ export interface DiskProgress {
   readonly run: string;
   /** The time of day of the latest start, in milliseconds. It rises with each start, even if the clock was set back. */
   readonly startedMs: number;
-  /** The sequence number of the last durable record in the disk's write-ahead log, which all groups share. It never decreases. */
+  /**
+   * The sequence number of the last durable record in the disk's write-ahead log, which all groups share. It never
+   * decreases.
+   */
   readonly position: number;
 }
 

@@ -1,10 +1,12 @@
 /**
- * How empty disks agree to found a cluster (admission-A1), and which of two clusters counts (admission-A2, admission-A8).
+ * How empty disks agree to found a cluster (admission-A1), and which of two clusters counts (admission-A2,
+ * admission-A8).
  *
- * There is no coordinator that could be lost halfway. Each founder keeps a *view* of the founders' disks, stores it, and
- * sends it to the others, who merge it into theirs. A view only grows. A founder decides when every disk in its view
- * has reported that same view. This is lattice agreement (Attiya, Herlihy and Rachman, 1995): the views of one disk form
- * a chain, and a disk that has decided reports no later view, so no later view that contains it can be decided.
+ * There is no coordinator that could be lost halfway. Each founder keeps a *view* of the founders' disks, stores it,
+ * and sends it to the others, who merge it into theirs. A view only grows. A founder decides when every disk in its
+ * view has reported that same view. This is lattice agreement (Attiya, Herlihy and Rachman, 1995): the views of one
+ * disk form a chain, and a disk that has decided reports no later view, so no later view that contains it can be
+ * decided.
  */
 
 import { fingerprint, type NodeId } from "@quorate/kernel";
@@ -39,7 +41,10 @@ export function hasDisk(view: readonly FoundingDisk[], name: NodeId, directory: 
   return view.some((founder) => founder.name === name && founder.directory === directory);
 }
 
-/** Returns the identity of the cluster that a view's disks found. Several founders may decide at once, so nothing here is random. */
+/**
+ * Returns the identity of the cluster that a view's disks found. Several founders may decide at once, so nothing here
+ * is random.
+ */
 export function identityOf(
   founders: readonly NodeId[],
   disks: readonly FoundingDisk[],
@@ -73,9 +78,9 @@ export function idOf(facts: unknown): string {
 }
 
 /**
- * Whether the cluster `a` was founded on purpose, although `b` exists. An empty cluster may have been founded by mistake, because its founders
- * did not hear of the one that they had. One that replaces the other, begins with another state, or has resumed
- * later, is meant to exist.
+ * Whether the cluster `a` was founded on purpose, although `b` exists. An empty cluster may have been founded by
+ * mistake, because its founders did not hear of the one that they had. One that replaces the other, begins with another
+ * state, or has resumed later, is meant to exist.
  */
 function isIntended(a: ClusterIdentity, b: ClusterIdentity): boolean {
   if (b.origin.replaces.includes(a.id)) return false;
@@ -88,7 +93,10 @@ export function isSecond(own: ClusterIdentity, other: ClusterIdentity, hasServed
   return !isIntended(own, other) && (!hasServed || isOlder(other, own));
 }
 
-/** Whether a disk without data should join `a` rather than `b`: the later of two intended clusters, or the earlier of two others. */
+/**
+ * Whether a disk without data should join `a` rather than `b`: the later of two intended clusters, or the earlier of
+ * two others.
+ */
 export function outranks(a: ClusterIdentity, b: ClusterIdentity): boolean {
   if (isIntended(a, b)) return !isIntended(b, a) || isOlder(b, a);
   return !isIntended(b, a) && isOlder(a, b);

@@ -10,8 +10,8 @@ export function isOutdated(subject: Knowledge, reporter: Knowledge): boolean {
 }
 
 /**
- * Whether the history has forked: the disk of `subject` was rolled back, and has had a leader since. That can happen if a
- * majority is rolled back while `reporter` is down. Each of the two then holds writes that the other lacks.
+ * Whether the history has forked: the disk of `subject` was rolled back, and has had a leader since. That can happen if
+ * a majority is rolled back while `reporter` is down. Each of the two then holds writes that the other lacks.
  */
 export function hasForked(subject: Knowledge, reporter: Knowledge): boolean {
   const seen = reporter.lastSeen.find(({ diskId }) => diskId === subject.diskId);

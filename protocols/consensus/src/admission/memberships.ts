@@ -1,6 +1,6 @@
 /**
- * Answers questions about the memberships, which say which disks each group has committed as its members. The groups of a
- * node change one after the other, so their memberships can differ for a while.
+ * Answers questions about the memberships, which say which disks each group has committed as its members. The groups of
+ * a node change one after the other, so their memberships can differ for a while.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -11,7 +11,9 @@ import { members } from "../membership/quorum.ts";
 import { generationOf, listedId, nameOf, tagOf } from "./disk-ids.ts";
 import type { ClusterIdentity, Knowledge, Report, GroupMembership } from "./vocabulary.ts";
 
-/** Merges memberships. For each group, the one with the later configuration stays, and an agreed one beats a proposal. */
+/**
+ * Merges memberships. For each group, the one with the later configuration stays, and an agreed one beats a proposal.
+ */
 export function mergedMemberships(
   own: readonly GroupMembership[],
   others: readonly GroupMembership[],
@@ -60,7 +62,10 @@ export function hasLeft(configurations: readonly Configuration[], name: NodeId):
   return wasRemoved && idsIn(configurations, name).length === 0;
 }
 
-/** Whether the member that is listed as `id` has ever had a disk. Only a founder that was absent, or an added member, has not. */
+/**
+ * Whether the member that is listed as `id` has ever had a disk. Only a founder that was absent, or an added member,
+ * has not.
+ */
 export function hasHadDisk({ disks }: ClusterIdentity, id: NodeId): boolean {
   return tagOf(id) !== "" || disks.some(({ name }) => name === id);
 }
@@ -82,7 +87,8 @@ function changesIn(configuration: Configuration): number {
 
 /**
  * Returns the change of members that puts `id` in place of its member's present id. The new disk starts as a learner,
- * and a voter's disk votes once it has caught up. The member keeps its address and its election priority. The list is empty if the configuration has that id or a later one.
+ * and a voter's disk votes once it has caught up. The member keeps its address and its election priority. The list is
+ * empty if the configuration has that id or a later one.
  */
 export function replacementIn(configuration: Configuration, id: NodeId): readonly MembershipChange[] {
   const former = listedId(configuration, nameOf(id));

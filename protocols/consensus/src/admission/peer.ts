@@ -2,8 +2,9 @@
  * Finds out which node is at each member's address, and keeps that node's latest report (admission-A4).
  *
  * Anybody can send a message under a member's name: a copy of its disk that was started elsewhere has even its
- * certificate. But only the real member receives what is sent to its address. So each report carries a random challenge,
- * and a run counts as *verified* only after it has echoed one. That also keeps out delayed reports of runs that have ended.
+ * certificate. But only the real member receives what is sent to its address. So each report carries a random
+ * challenge, and a run counts as *verified* only after it has echoed one. That also keeps out delayed reports of runs
+ * that have ended.
  */
 
 import type { Context, NodeId } from "@quorate/kernel";
@@ -20,7 +21,9 @@ const SILENT_MS = 5000;
  */
 const CHANGES_PER_TICK = 4;
 
-/** How long a removed member keeps its connections, so that it can hand over and learn that its removal is committed. */
+/**
+ * How long a removed member keeps its connections, so that it can hand over and learn that its removal is committed.
+ */
 export const LINGER_MS = 1000;
 
 /** Returns 48 random bits in hexadecimal. */
@@ -35,7 +38,10 @@ export class Peer {
   address: string | undefined;
   /** The member's address in the latest configuration that this node has heard of, or "". */
   latestAddress = "";
-  /** The address at which the member's listed disk has last run since this node's start, according to that disk's settings. */
+  /**
+   * The address at which the member's listed disk has last run since this node's start, according to that disk's
+   * settings.
+   */
   seenAt: string | undefined;
   challenge: string;
   /** The peer's latest challenge to this node. */
@@ -44,7 +50,9 @@ export class Peer {
   report: Report | undefined;
   /** If a node with another name or cluster token was found there instead, its name. */
   foreignName: NodeId | undefined;
-  /** The run whose messages this node accepts, or "". It stays while a foreign node or a copy answers at the address. */
+  /**
+   * The run whose messages this node accepts, or "". It stays while a foreign node or a copy answers at the address.
+   */
   accepted = "";
   /** Whether the accepted run accepts this node's messages too. */
   isOpen = false;

@@ -1,4 +1,6 @@
-/** Holds the nodes with which the admission process talks, and sends each of them the reports that it does not have yet. */
+/**
+ * Holds the nodes with which the admission process talks, and sends each of them the reports that it does not have yet.
+ */
 
 import type { NodeId } from "@quorate/kernel";
 

@@ -1,4 +1,7 @@
-/** Which disk a rolled-back cluster resumes from, and when the others give their data up for it (admission-A10, admission-A11). */
+/**
+ * Which disk a rolled-back cluster resumes from, and when the others give their data up for it (admission-A10,
+ * admission-A11).
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +10,10 @@ import { NO_ORIGIN } from "./founding.ts";
 import { clusterAt, contactsOf, FOUNDERS, stateOf, reportOf, membershipsOf, TestNode } from "./harness.fixture.ts";
 import type { AdmissionConfig, PersistentState, Report } from "./vocabulary.ts";
 
-/** Returns n1, which has lost nothing. It has seen the runs of n2 and n3 that began at 100 ms, and its log ends in term 2. */
+/**
+ * Returns n1, which has lost nothing. It has seen the runs of n2 and n3 that began at 100 ms, and its log ends in
+ * term 2.
+ */
 function reporter(config: Partial<AdmissionConfig> = {}, changes: Partial<PersistentState> = {}): TestNode {
   const lastSeen = ["n2", "n3"].map((diskId) => ({
     diskId,

@@ -14,8 +14,8 @@
  *
  * There must be only one source. Each voter therefore computes a *plan* from the runs of all voters and the ends of
  * their logs, and approves it. The source acts only when all have approved the same plan. A node never returns to an
- * earlier plan, because runs and logs only advance, and a source approves no other plan once it has acted. So two sources would each have had to see the other's plan
- * before its own.
+ * earlier plan, because runs and logs only advance, and a source approves no other plan once it has acted. So two
+ * sources would each have had to see the other's plan before its own.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -33,7 +33,10 @@ import type { GroupSummary, Knowledge, LogEnd, PersistentState, Report } from ".
 export type DiskReport = Knowledge & Pick<Report, "run" | "isQuarantined" | "end">;
 
 export interface ResumePlan {
-  /** A hash of the voters' runs and of the ends of their logs. Two nodes have the same id only if they see the same runs and logs. */
+  /**
+   * A hash of the voters' runs and of the ends of their logs. Two nodes have the same id only if they see the same runs
+   * and logs.
+   */
   readonly id: string;
   readonly voters: readonly NodeId[];
   readonly source: NodeId;
@@ -71,14 +74,17 @@ export function resumePlanOf(
   return { id, voters: ids, source: source.diskId, configuration: presentMembers(configurations) };
 }
 
-/** Returns the voters, and the disks that may have become voters since, because they were to vote once they had caught up. */
+/**
+ * Returns the voters, and the disks that may have become voters since, because they were to vote once they had caught
+ * up.
+ */
 function possibleVoters({ voters, promotable }: Configuration): readonly NodeId[] {
   return [...voters, ...promotable.filter((id) => tagOf(id) !== "" && !isVacancy(id))];
 }
 
 /**
- * Adds up the ends of a node's logs. A disk whose logs are all at least as late as another's has the greater sum. Returns
- * undefined if the host has left one out.
+ * Adds up the ends of a node's logs. A disk whose logs are all at least as late as another's has the greater sum.
+ * Returns undefined if the host has left one out.
  */
 export function endOf(groups: readonly GroupSummary[]): LogEnd | undefined {
   const ends = groups.flatMap(({ end }) => end ?? []);
@@ -87,8 +93,9 @@ export function endOf(groups: readonly GroupSummary[]): LogEnd | undefined {
 }
 
 /**
- * Returns the changes to the source's persistent state. It becomes the only voter of a new cluster, under a new id, so that it can tell
- * whether a log has been resumed already. Every other member keeps its role and its address, and has a vacancy for a disk.
+ * Returns the changes to the source's persistent state. It becomes the only voter of a new cluster, under a new id, so
+ * that it can tell whether a log has been resumed already. Every other member keeps its role and its address, and has a
+ * vacancy for a disk.
  * @param random - The random part of the source's new id.
  */
 export function resumed(

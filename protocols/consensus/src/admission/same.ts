@@ -1,6 +1,6 @@
 /**
- * Whether two values of plain data are equal. The process compares its persistent state and its reports after every input, and they
- * mostly share their parts, so this is much faster than a comparison of hashes or texts.
+ * Whether two values of plain data are equal. The process compares its persistent state and its reports after every
+ * input, and they mostly share their parts, so this is much faster than a comparison of hashes or texts.
  * @param ignored - The name of a field that does not count, at any depth.
  */
 export function isSame<T>(a: T, b: T, ignored?: string): boolean {

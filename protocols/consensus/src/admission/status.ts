@@ -1,4 +1,7 @@
-/** Works out the parts of an {@link AdmissionStatus} that follow directly from the persistent state: the groups that may run, and what the node waits for. */
+/**
+ * Works out the parts of an {@link AdmissionStatus} that follow directly from the persistent state: the groups that may
+ * run, and what the node waits for.
+ */
 
 import { members } from "../membership/quorum.ts";
 import { generationOf, nameOf } from "./disk-ids.ts";

@@ -24,16 +24,24 @@ export type FoundingRule = "init" | "all" | "majority" | "none";
 export interface Origin {
   /** The id of the initial state, such as a backup's checksum. It is "" for a cluster that begins empty. */
   readonly state: string;
-  /** The ids of the clusters that this one replaces, the latest first. Their members stop when they meet it (admission-A10). */
+  /**
+   * The ids of the clusters that this one replaces, the latest first. Their members stop when they meet it
+   * (admission-A10).
+   */
   readonly replaces: readonly string[];
-  /** The founding settings: anything else that must be the same on all members for the cluster's whole life, in the host's own format. */
+  /**
+   * The founding settings: anything else that must be the same on all members for the cluster's whole life, in the
+   * host's own format.
+   */
   readonly settings: string;
 }
 
 export interface AdmissionConfig {
   /** A random id for this start of the node. The transport marks the node's messages or connections with it. */
   readonly run: string;
-  /** The operator's name or token for the cluster, which never changes. Nodes with different tokens ignore each other. */
+  /**
+   * The operator's name or token for the cluster, which never changes. Nodes with different tokens ignore each other.
+   */
   readonly clusterToken: string;
   /** The members in the node's settings, including the node itself. */
   readonly contacts: readonly Contact[];
@@ -48,7 +56,10 @@ export interface AdmissionConfig {
   readonly foundsAlone: boolean;
   /** Whether an empty disk may take the place of a lost one. */
   readonly mayRejoin: boolean;
-  /** What a cluster would begin with if this disk founded one. A disk with an initial state joins no cluster with another. */
+  /**
+   * What a cluster would begin with if this disk founded one. A disk with an initial state joins no cluster with
+   * another.
+   */
   readonly origin: Origin;
   /** Whether a cluster whose majority was rolled back goes on without waiting for an operator (admission-A11). */
   readonly resumesUnasked: boolean;
@@ -58,7 +69,10 @@ export interface AdmissionConfig {
   readonly isDamaged: boolean;
   /** The sequence number of the last durable record in the disk's write-ahead log. */
   readonly position: number;
-  /** The time of day at the start, in milliseconds. It tells which of two clusters, or of two starts of a disk, is the older one. */
+  /**
+   * The time of day at the start, in milliseconds. It tells which of two clusters, or of two starts of a disk, is the
+   * older one.
+   */
   readonly wallMs: number;
 }
 
@@ -98,7 +112,9 @@ export interface GroupMembership {
   readonly isAgreed: boolean;
 }
 
-/** The end of a log. Of two logs, the one whose last entry has the higher term is the later one, or else the longer one. */
+/**
+ * The end of a log. Of two logs, the one whose last entry has the higher term is the later one, or else the longer one.
+ */
 export interface LogEnd {
   readonly term: Term;
   readonly index: Index;
@@ -136,7 +152,10 @@ export interface PersistentState extends Knowledge {
   readonly quarantine: Quarantine | undefined;
 }
 
-/** Why a disk must not vote or serve again, unless the cluster resumes from it. It keeps its data, so that an operator can still recover from it. */
+/**
+ * Why a disk must not vote or serve again, unless the cluster resumes from it. It keeps its data, so that an operator
+ * can still recover from it.
+ */
 export type Quarantine =
   /**
    * The disk does not fit its cluster's history. `peer` says how that was found:
@@ -173,7 +192,10 @@ export interface Report extends Knowledge {
   readonly founders: readonly NodeId[];
   /** The origin in the sender's cluster identity, or else the one with which it would found a cluster. */
   readonly origin: Origin;
-  /** The sum of the ends of the sender's logs. It is undefined if the cluster cannot resume from them: while they have a leader, if the disk is damaged, or if its quarantine is not `outdated`. */
+  /**
+   * The sum of the ends of the sender's logs. It is undefined if the cluster cannot resume from them: while they have a
+   * leader, if the disk is damaged, or if its quarantine is not `outdated`.
+   */
   readonly end: LogEnd | undefined;
   /** The id of the plan by which the sender agrees to resume the cluster, or "" (admission-A11). */
   readonly approvedPlan: string;
@@ -181,7 +203,9 @@ export interface Report extends Knowledge {
   readonly address: string;
   /** The members as the sender reaches them, including itself. */
   readonly contacts: readonly Contact[];
-  /** The ids that the sender would put into the groups, because of the disks that it finds at the members' addresses. */
+  /**
+   * The ids that the sender would put into the groups, because of the disks that it finds at the members' addresses.
+   */
   readonly proposedIds: readonly NodeId[];
 }
 
@@ -218,7 +242,10 @@ export type AdmissionRequest =
   | { readonly type: "position"; readonly position: number }
   /** An operator has told this node to found the cluster. */
   | { readonly type: "init" }
-  /** An operator has told the cluster to resume from the disk of {@link AdmissionStatus.resumeSource}. If there is none, it does nothing. */
+  /**
+   * An operator has told the cluster to resume from the disk of {@link AdmissionStatus.resumeSource}. If there is none,
+   * it does nothing.
+   */
   | { readonly type: "resume" }
   /** The transport has just connected to a peer, so earlier messages were probably lost. */
   | { readonly type: "connected"; readonly peer: NodeId }
@@ -239,7 +266,9 @@ export type Mismatch =
   | "otherFounders"
   /** It lists all members at other addresses, so it probably belongs to another cluster with the same names. */
   | "otherAddresses"
-  /** Its disk takes no part: it is an older copy, is quarantined, or has been replaced, alone or with its whole cluster. */
+  /**
+   * Its disk takes no part: it is an older copy, is quarantined, or has been replaced, alone or with its whole cluster.
+   */
   | "outdatedDisk"
   /** It has a new disk, and runs at an address from which its member has moved away. */
   | "formerAddress";
@@ -249,8 +278,8 @@ export interface PeerStatus {
   /** The address that the peer or another member has reported, or "". The host's own knowledge takes precedence. */
   readonly address: string;
   /**
-   * The member's address in the latest configuration that this node has heard of, or "". The host's own log may be behind
-   * that, so the host tries this address too.
+   * The member's address in the latest configuration that this node has heard of, or "". The host's own log may be
+   * behind that, so the host tries this address too.
    */
   readonly latestAddress: string;
   /** False for a node that is only answered, such as one that has been removed or is waiting to be added. */
@@ -272,11 +301,19 @@ export type StopReason =
   | { readonly type: "removed" }
   /** The disk is empty, the member has had another one, and it may not rejoin. */
   | { readonly type: "lostDisk" }
-  /** The cluster has gone on without this disk, and awaits the member's next one. Only now may the data be set aside. */
+  /**
+   * The cluster has gone on without this disk, and awaits the member's next one. Only now may the data be set aside.
+   */
   | { readonly type: "diskReplaced" }
-  /** `peer` has a disk of the older cluster `clusterId`, but this cluster has had another disk of that member. So only the operator knows which of the two is left over (admission-A8). */
+  /**
+   * `peer` has a disk of the older cluster `clusterId`, but this cluster has had another disk of that member. So only
+   * the operator knows which of the two is left over (admission-A8).
+   */
   | { readonly type: "maybeSecondCluster"; readonly peer: NodeId; readonly clusterId: string }
-  /** The same as `clusterReplaced`, but the node must exit instead of waiting: it was serving until now, or the new cluster has no place for it. */
+  /**
+   * The same as `clusterReplaced`, but the node must exit instead of waiting: it was serving until now, or the new
+   * cluster has no place for it.
+   */
   | { readonly type: "clusterReplacedMustExit"; readonly peer: NodeId }
   /** The node must restart, because the cluster resumes from this disk, which has got a new id for that. */
   | { readonly type: "resumes" }
@@ -293,7 +330,10 @@ export type Wait =
   | { readonly type: "addition" }
   /** These groups have not begun yet, or have not listed this disk yet. */
   | { readonly type: "groups"; readonly groups: readonly number[] }
-  /** These groups can never list this disk, because the other groups have replaced or removed at least half of their voters. */
+  /**
+   * These groups can never list this disk, because the other groups have replaced or removed at least half of their
+   * voters.
+   */
   | { readonly type: "lostGroups"; readonly groups: readonly number[] };
 
 /** A group that may run on this node. */

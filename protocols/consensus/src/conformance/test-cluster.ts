@@ -1,4 +1,7 @@
-/** A cluster of replicas on one engine, with clients and faults. After each step, the invariants of its node are checked. */
+/**
+ * A cluster of replicas on one engine, with clients and faults. After each step, the invariants of its node are
+ * checked.
+ */
 
 import type { NodeId } from "@quorate/kernel";
 

@@ -1,4 +1,6 @@
-/** Tests that slow members keep a leader, and that the longer timeouts which allow this do no harm elsewhere (log-L12). */
+/**
+ * Tests that slow members keep a leader, and that the longer timeouts which allow this do no harm elsewhere (log-L12).
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -5,9 +5,9 @@
  * every election, although nobody has failed. No fixed timeout avoids that, so it has to grow until it is long enough
  * (Dwork, Lynch and Stockmeyer 1988, §4).
  *
- * The timeout must not grow during an outage or a partition, because the recovery from those would then be slow. So only
- * one kind of time counts: that in which this node hears from a quorum, and still has no leader. Time with a leader
- * slowly cancels it out.
+ * The timeout must not grow during an outage or a partition, because the recovery from those would then be slow. So
+ * only one kind of time counts: that in which this node hears from a quorum, and still has no leader. Time with a
+ * leader slowly cancels it out.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -19,7 +19,10 @@ import type { NodeId } from "@quorate/kernel";
 const TIMEOUT_SHARE = 1 / 2;
 /** It takes this many seconds with a leader to cancel out one wasted second. */
 const RECOVERY = 20;
-/** The timeout grows by this factor at most, because a longer one also delays the replacement of a leader that has failed. */
+/**
+ * The timeout grows by this factor at most, because a longer one also delays the replacement of a leader that has
+ * failed.
+ */
 const MAX_FACTOR = 8;
 
 export class ElectionBackoff {

@@ -299,7 +299,9 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     if (this.leadership?.synced(position) === true && this.role === "leader") this.advanceCommitIndex(ctx);
   }
 
-  /** Decides which members are sent their entries in this turn (log-L11). Call it after the turn's entries are appended. */
+  /**
+   * Decides which members are sent their entries in this turn (log-L11). Call it after the turn's entries are appended.
+   */
   protected pace(ctx: LeaderContext, { pacer, progress: peers, durableIndex }: Leadership<P>): void {
     const { commitIndex } = this;
     pacer.plan(ctx, this.lastIndex, this.config.holdMs);

@@ -1,4 +1,6 @@
-/** Tests that a leader saves messages during a stream of commands, and that nobody waits long because of it (log-L11). */
+/**
+ * Tests that a leader saves messages during a stream of commands, and that nobody waits long because of it (log-L11).
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

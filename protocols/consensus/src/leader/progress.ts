@@ -43,7 +43,10 @@ export class Progress {
   slow = false;
   /** Whether the member is among those that get new entries at once during a stream of commands (log-L11). */
   isInQuorum = true;
-  /** Whether the member confirmed the last batch of reads. During a stream of reads, only such members are asked (log-L11). */
+  /**
+   * Whether the member confirmed the last batch of reads. During a stream of reads, only such members are asked
+   * (log-L11).
+   */
   confirmsReads = true;
   /** Until this time nothing is held back from the member, because its users wait for answers (log-L11). */
   waitsUntil: number = -Infinity;

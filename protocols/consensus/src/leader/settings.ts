@@ -34,9 +34,9 @@ export interface LeaderSettings {
   readonly inflightBytes: number;
 
   /**
-   * While commands or reads follow each other within half of this time, the leader delays messages that nobody waits for by
-   * up to this time, and combines them (log-L11). With 0, it sends everything at once. A driver that sets it should
-   * send `waiting` requests.
+   * While commands or reads follow each other within half of this time, the leader delays messages that nobody waits
+   * for by up to this time, and combines them (log-L11). With 0, it sends everything at once. A driver that sets it
+   * should send `waiting` requests.
    */
   readonly holdMs: number;
 
@@ -124,7 +124,8 @@ export function leaderDefaults(initial: InitialMembers): LeaderSettings {
  * Validates the settings.
  * @param engine - The engine's name, for the error message.
  * @param own - An object with a key for each setting that only this engine has.
- * @throws TypeError if a setting is unknown or has the wrong type, or RangeError that names the invalid setting and the reason.
+ * @throws TypeError if a setting is unknown or has the wrong type, or RangeError that names the invalid setting and the
+ *   reason.
  */
 export function checkSettings(config: LeaderSettings, engine: string, own: object = {}): void {
   checkOptionNames(config, { ...SETTINGS, ...own });

@@ -196,8 +196,8 @@ export interface OrderedLog<L extends LogVocabulary> extends Process<L> {
   markNew?(): void;
 
   /**
-   * Called before `onMessage`, so that the log can adapt its timeouts to a slow cluster (log-L12). Without these calls it
-   * keeps the fixed timeouts of its paper, which is what a lesson or a model checker wants.
+   * Called before `onMessage`, so that the log can adapt its timeouts to a slow cluster (log-L12). Without these calls
+   * it keeps the fixed timeouts of its paper, which is what a lesson or a model checker wants.
    */
   noteMessage?(ctx: { readonly self: NodeId; readonly now: number }, from: NodeId): void;
 
@@ -208,13 +208,15 @@ export interface OrderedLog<L extends LogVocabulary> extends Process<L> {
   adoptTerm?(ctx: Context<L>, term: Term): void;
 
   /**
-   * During recovery, hands over the entry at `index`, which will then not be output. It must be the first entry that the
-   * caller does not have, and the caller must know that it is committed (log-D15). Returns undefined if the disk has lost
-   * the entry, or if it is a seal, which takes effect only after the start.
+   * During recovery, hands over the entry at `index`, which will then not be output. It must be the first entry that
+   * the caller does not have, and the caller must know that it is committed (log-D15). Returns undefined if the disk
+   * has lost the entry, or if it is a seal, which takes effect only after the start.
    */
   recoverCommitted?(index: Index): Entry | undefined;
 
-  /** From now on, the log promotes a learner by itself only if it is among `nodes`. By default, catching up is enough. */
+  /**
+   * From now on, the log promotes a learner by itself only if it is among `nodes`. By default, catching up is enough.
+   */
   limitPromotions?(nodes: readonly NodeId[]): void;
 
   /** Returns the entries `first` to `last`, both included, which must be in this log. */

@@ -30,7 +30,10 @@ export type MembershipChange =
   /** Changes the address or the priority of a member. */
   | ({ readonly type: "describe" } & MemberOptions);
 
-/** A member with its address and priority. An omitted field keeps its current value, or takes the default for a new member. */
+/**
+ * A member with its address and priority. An omitted field keeps its current value, or takes the default for a new
+ * member.
+ */
 interface MemberOptions {
   readonly node: NodeId;
   readonly address?: string | undefined;

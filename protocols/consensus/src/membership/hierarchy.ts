@@ -1,7 +1,7 @@
 /**
  * Hierarchical quorums, after ZooKeeper's `QuorumHierarchical`. The voters are divided into groups, and each has a
- * weight. A quorum has more than half of the weight in more than half of the groups; groups without weight do not count.
- * Two quorums have a majority of the weight in a common group, and so a common voter.
+ * weight. A quorum has more than half of the weight in more than half of the groups; groups without weight do not
+ * count. Two quorums have a majority of the weight in a common group, and so a common voter.
  */
 
 import type { NodeId } from "@quorate/kernel";

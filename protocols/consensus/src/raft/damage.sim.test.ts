@@ -1,6 +1,6 @@
 /**
- * The disks of single nodes lose entries (raft-R36): committed entries survive, lost ones are repaired or dropped, and all
- * logs become equal.
+ * The disks of single nodes lose entries (raft-R36): committed entries survive, lost ones are repaired or dropped, and
+ * all logs become equal.
  */
 
 import assert from "node:assert/strict";

@@ -21,8 +21,8 @@ import type { StateSource } from "./replicated-state.ts";
 export const VALUES_POLL_MS = 2;
 
 /**
- * A snapshot counts as costly to send if its large values, or its external state, add up to at least this multiple of `transferBytes`. The
- * leader then keeps more of its log, so that lagging members can catch up without a snapshot.
+ * A snapshot counts as costly to send if its large values, or its external state, add up to at least this multiple of
+ * `transferBytes`. The leader then keeps more of its log, so that lagging members can catch up without a snapshot.
  */
 const COSTLY_WINDOWS = 32;
 

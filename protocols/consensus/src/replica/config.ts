@@ -15,7 +15,10 @@ export interface ReplicaConfig {
   readonly waitingReads: number;
   /** Unanswered messages are sent again after a random delay between this time and twice this time. */
   readonly retryMs: number;
-  /** A readiness check counts a member as absent after this many ticks of the retry timer. The first tick may come at once. */
+  /**
+   * A readiness check counts a member as absent after this many ticks of the retry timer. The first tick may come at
+   * once.
+   */
   readonly readinessTicks: number;
   /** Maximum entry bytes applied in one step. A higher value delays heartbeats. */
   readonly applyBytes: number;

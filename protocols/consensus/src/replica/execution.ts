@@ -64,8 +64,8 @@ export class Execution<R> {
   applied: Index = 0;
   stop: Stop | undefined;
   /**
-   * Whether the disk has lost the state at {@link applied}. The machine then holds an earlier state or an empty one, which
-   * nothing may use, until a snapshot replaces it (replica-S28).
+   * Whether the disk has lost the state at {@link applied}. The machine then holds an earlier state or an empty one,
+   * which nothing may use, until a snapshot replaces it (replica-S28).
    */
   isLost = false;
   /** The state's recent digests. Only a `NodeReplica` sets this. */
@@ -478,7 +478,9 @@ export class Execution<R> {
     return new StateSink(new ReplicatedState(this.sessions, this.supported), machine, this.outcome);
   }
 
-  /** Gives up a snapshot of which the disk has lost a piece. Its values stay on the disk like those of a replaced state. */
+  /**
+   * Gives up a snapshot of which the disk has lost a piece. Its values stay on the disk like those of a replaced state.
+   */
   abandon({ machine }: StateSink<R>): void {
     if (machine.values?.file !== undefined) this.replaced.push(machine.values);
     machine.discard?.();

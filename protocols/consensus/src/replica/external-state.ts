@@ -45,7 +45,10 @@ export interface ExternalState {
 /** A machine counts as stalled after this many report intervals in which it had work, but made no progress. */
 const STALLED_INTERVALS = 3;
 
-/** After this many such intervals, a machine counts as hung, and loses its turn for a snapshot. A snapshot may well take longer than a stall before its first byte. */
+/**
+ * After this many such intervals, a machine counts as hung, and loses its turn for a snapshot. A snapshot may well take
+ * longer than a stall before its first byte.
+ */
 const HUNG_INTERVALS = 60;
 
 /** Notices a machine that hangs, for example because its database does (replica-S30). */

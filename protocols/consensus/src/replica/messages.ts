@@ -156,7 +156,10 @@ export interface Report extends Quotas {
   readonly digests: readonly Digest[];
 }
 
-/** Asks a member whether it can serve clients. The answer repeats `incarnation` and `round`, so that an old one is not counted. */
+/**
+ * Asks a member whether it can serve clients. The answer repeats `incarnation` and `round`, so that an old one is not
+ * counted.
+ */
 export interface ReadinessCheck {
   readonly type: "readinessCheck";
   readonly incarnation: number;
@@ -226,8 +229,8 @@ type Transfer = Omit<TransferId, "node">;
 export type PieceMessage = {
   readonly type: "piece";
   /**
-   * Index of the last entry that the snapshot covers. It is 0 if the sender no longer has this transfer. No receiver needs
-   * such a snapshot, so it drops the transfer too.
+   * Index of the last entry that the snapshot covers. It is 0 if the sender no longer has this transfer. No receiver
+   * needs such a snapshot, so it drops the transfer too.
    */
   readonly index: Index;
   /** The `sentAt` of the request that this piece answers, or 0 if it was not requested. */
@@ -268,8 +271,8 @@ export type ReplicaPeerMessage =
   | { readonly type: "readIndex"; readonly incarnation: number; readonly round: number }
   | { readonly type: "readAt"; readonly incarnation: number; readonly round: number; readonly index: Index }
   /**
-   * Forwards a request that only the leader can serve. The leader's response repeats `incarnation` and `number`, so that it
-   * can be matched with the request.
+   * Forwards a request that only the leader can serve. The leader's response repeats `incarnation` and `number`, so
+   * that it can be matched with the request.
    */
   | {
       readonly type: "leaderRequest";

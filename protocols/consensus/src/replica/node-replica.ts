@@ -141,7 +141,9 @@ export class NodeReplica<L extends LogVocabulary, R> extends Replica<L, R> {
     return this.hasCaughtUp && this.fault === "" && this.leader !== undefined && this.isMachineReady;
   }
 
-  /** False while an external state hangs, or has not yet executed the commands with which this replica has caught up. */
+  /**
+   * False while an external state hangs, or has not yet executed the commands with which this replica has caught up.
+   */
   private get isMachineReady(): boolean {
     const { external } = this.machine;
     if (external === undefined) return true;
@@ -286,7 +288,9 @@ export class NodeReplica<L extends LogVocabulary, R> extends Replica<L, R> {
     this.showFault(ctx);
   }
 
-  /** Runs `onIdle` for a machine that pauses for its snapshots, which the members therefore take in turns (replica-S31). */
+  /**
+   * Runs `onIdle` for a machine that pauses for its snapshots, which the members therefore take in turns (replica-S31).
+   */
   private onIdleInTurns(ctx: Ctx<L, R>): void {
     const { compaction, turns, machine, log } = this;
     this.reportHealth(ctx);
@@ -295,7 +299,8 @@ export class NodeReplica<L extends LogVocabulary, R> extends Replica<L, R> {
     // A machine that hangs would keep its turn for ever.
     const { isPaused, isTakingSnapshot } = machine.external!;
     const hangs = isTakingSnapshot ? this.progress.isHung : this.isMachineStalled;
-    // The turn includes writing the checkpoint, which slows this member's log. Two such members would slow the majority.
+    // The turn includes writing the checkpoint, which slows this member's log. Two such members would slow the
+    // majority.
     const isWriting = compaction.checkpoints.lastState?.isStored === false && !compaction.wantsTurn;
     const facts = {
       isDue: compaction.wantsTurn && !this.isMachineStalled,
@@ -392,7 +397,10 @@ export class NodeReplica<L extends LogVocabulary, R> extends Replica<L, R> {
     this.tellLog(ctx, { type: "health", slow });
   }
 
-  /** Lets the log promote only learners whose state is usable. A learner may have the whole log although its machine has no state, and would then weaken the majority. */
+  /**
+   * Lets the log promote only learners whose state is usable. A learner may have the whole log although its machine has
+   * no state, and would then weaken the majority.
+   */
   private limitPromotions(): void {
     if (this.machine.external !== undefined) this.log.limitPromotions?.(this.reports.sources);
   }
@@ -487,8 +495,8 @@ export class NodeReplica<L extends LogVocabulary, R> extends Replica<L, R> {
 
   /**
    * Receives a chunk of a snapshot. This replica may be fetching the snapshot because it has discarded its state as
-   * wrong, or because its disk has lost that state. Its log is intact in that case. If the log already reaches the snapshot's index, the snapshot replaces only
-   * the state.
+   * wrong, or because its disk has lost that state. Its log is intact in that case. If the log already reaches the
+   * snapshot's index, the snapshot replaces only the state.
    */
   protected override onPiece(ctx: Ctx<L, R>, from: NodeId, message: PieceMessage): void {
     const { execution } = this;

@@ -23,7 +23,10 @@ interface Check {
 interface Pending extends Check {
   /** For each member that has answered, whether it can serve clients. */
   readonly answers: Map<NodeId, boolean>;
-  /** The check ends after this many more ticks of the retry timer. Each earlier tick repeats the question, which may have been lost. */
+  /**
+   * The check ends after this many more ticks of the retry timer. Each earlier tick repeats the question, which may
+   * have been lost.
+   */
   ticks: number;
 }
 

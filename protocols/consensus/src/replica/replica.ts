@@ -329,8 +329,8 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   }
 
   /**
-   * Starts a session with a new incarnation. No command is sent until the incarnation is on disk, so that a restart cannot use the
-   * same incarnation for other commands (replica-S2).
+   * Starts a session with a new incarnation. No command is sent until the incarnation is on disk, so that a restart
+   * cannot use the same incarnation for other commands (replica-S2).
    */
   private beginIncarnation(ctx: Ctx<L, R>, incarnation: number): void {
     this.outbox.incarnation = incarnation;
@@ -560,8 +560,9 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   }
 
   /**
-   * Begins a new incarnation if an installed snapshot disagrees with this node on which of its batches were executed, as one
-   * from another history does. Otherwise every further batch would be skipped as early or as repeated (replica-S2).
+   * Begins a new incarnation if an installed snapshot disagrees with this node on which of its batches were executed,
+   * as one from another history does. Otherwise every further batch would be skipped as early or as repeated
+   * (replica-S2).
    */
   private renewSessionIfLost(ctx: Ctx<L, R>): void {
     const { outbox, execution, incarnation } = this;

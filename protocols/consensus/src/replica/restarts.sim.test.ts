@@ -1,4 +1,7 @@
-/** A restarted member never shows an older state than it has shown (replica-S25), and knows what was committed (replica-S26). */
+/**
+ * A restarted member never shows an older state than it has shown (replica-S25), and knows what was committed
+ * (replica-S26).
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -5,8 +5,8 @@
  * the write-ahead log (replica-S21).
  *
  * A timeout cannot tell lost pieces from pieces that are queued on a slow link, and resending would slow that link
- * further. So the receiver regularly requests a *loss probe*, an empty piece that queues behind the real ones. Only pieces
- * that are still missing when the probe arrives count as lost.
+ * further. So the receiver regularly requests a *loss probe*, an empty piece that queues behind the real ones. Only
+ * pieces that are still missing when the probe arrives count as lost.
  */
 
 import { demand, MalformedInput, type NodeId, Reader, uint } from "@quorate/kernel";
@@ -27,8 +27,8 @@ const STALLED_TICKS = 4;
 /** After this many ticks of the retry timer without a piece, the transfer is dropped. */
 const MAX_QUIET_TICKS = 20;
 /**
- * Interval between requests for a loss probe, the empty piece that reveals losses. The requests also show the sender that the
- * transfer is alive.
+ * Interval between requests for a loss probe, the empty piece that reveals losses. The requests also show the sender
+ * that the transfer is alive.
  */
 const PROBE_MS = 100;
 /** The receiver reports its progress each time this many more bytes have arrived. */
@@ -174,8 +174,8 @@ export class SnapshotReceiver<State extends StateBuilder> {
   }
 
   /**
-   * Handles a loss probe, the empty piece that the sender queues behind the real ones. Pieces that were requested before the
-   * probe and are still missing must be lost, so they are requested again.
+   * Handles a loss probe, the empty piece that the sender queues behind the real ones. Pieces that were requested
+   * before the probe and are still missing must be lost, so they are requested again.
    */
   private onProbe(ctx: PartContext, incoming: Incoming<State>, requestSentAt: number): void {
     const { probe, state, early } = incoming;

@@ -116,7 +116,8 @@ export class SnapshotSender {
     const transfer = this.transfers.get(from);
     const { incarnation, stream } = message;
     if (transfer?.incarnation !== incarnation || transfer.stream !== stream) {
-      // The transfer has ended, or this node has restarted. The receiver would wait long before it asks for another one.
+      // The transfer has ended, or this node has restarted. The receiver would wait long before it asks for another
+      // one.
       const ended = { type: "piece", incarnation, stream, index: 0, requestSentAt: 0, ...PROBE } as const;
       if (message.type === "pieceRequest") ctx.sendEagerly(from, ended);
       return undefined;

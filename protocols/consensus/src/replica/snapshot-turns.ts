@@ -19,7 +19,10 @@ type Ctx = Pick<
 
 /** How long a member listens for the others after it has announced that it is due. It has to cover a round trip. */
 const LISTEN_MS = 200;
-/** A member counts as caught up after this long without a backlog. The wait is needed because the leader resends refused entries only later. */
+/**
+ * A member counts as caught up after this long without a backlog. The wait is needed because the leader resends refused
+ * entries only later.
+ */
 const SETTLE_MS = 300;
 /** An announcement counts for this long, unless its sender repeats it. */
 const VALID_MS = 3000;

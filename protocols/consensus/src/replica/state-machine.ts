@@ -32,7 +32,10 @@ export interface Applied {
  * differ between members.
  */
 export interface ValueName {
-  /** Identifies the value on every member. It must never stand for other content, so it includes a revision or a checksum. */
+  /**
+   * Identifies the value on every member. It must never stand for other content, so it includes a revision or a
+   * checksum.
+   */
   readonly id: string;
   /** Names the value in errors and logs, such as `the value of key "a" at revision 3`. */
   readonly label: string;
@@ -108,7 +111,10 @@ export interface StateMachine<Result> {
    */
   readonly isBusy?: boolean;
 
-  /** Set by a machine that executes its commands outside the replica, to describe that work. Its digests replace those of {@link digest}. */
+  /**
+   * Set by a machine that executes its commands outside the replica, to describe that work. Its digests replace those
+   * of {@link digest}.
+   */
   readonly external?: ExternalState;
 
   /**

@@ -2,11 +2,11 @@
  * Keeps a recent commit index on a replica's disk (replica-S26).
  *
  * Consensus does not need one, since a restarted member learns the commit index from the next leader. But the last
- * survivor of a cluster never has a leader again, and without a stored index its backup would end at its last checkpoint.
- * The stored index also lets a restarted member replay its log while the election is still running.
+ * survivor of a cluster never has a leader again, and without a stored index its backup would end at its last
+ * checkpoint. The stored index also lets a restarted member replay its log while the election is still running.
  *
- * The stored index is a lower bound, and nothing waits for it. It is written together with other records where possible, so
- * that it costs no sync of its own while clients are writing.
+ * The stored index is a lower bound, and nothing waits for it. It is written together with other records where
+ * possible, so that it costs no sync of its own while clients are writing.
  */
 
 import type { Context, VocabularyOf } from "@quorate/kernel";

@@ -1,9 +1,10 @@
 /**
  * The checksum by which the receiver of a snapshot verifies that it has put together exactly the sender's pieces.
  *
- * It is not the CRC-32C that our files use, because a CRC in JavaScript takes about a second for each gigabyte, and both ends
- * of a transfer compute the checksum over every value. This one takes less than a third of that. It uses the round function of
- * xxHash32 (Collet 2012) on four independent lanes. A round is reversible, so a change within one word always changes the result.
+ * It is not the CRC-32C that our files use, because a CRC in JavaScript takes about a second for each gigabyte, and
+ * both ends of a transfer compute the checksum over every value. This one takes less than a third of that. It uses the
+ * round function of xxHash32 (Collet 2012) on four independent lanes. A round is reversible, so a change within one
+ * word always changes the result.
  */
 
 const LANES = 4;

@@ -1,10 +1,12 @@
 /**
- * Repairs large values one by one (rule replica-S22), so that one flipped bit costs one value instead of the whole state.
+ * Repairs large values one by one (rule replica-S22), so that one flipped bit costs one value instead of the whole
+ * state.
  *
- * References differ between replicas, so the state machine gives each lost value a name that all members understand, such as a
- * key and a revision. This replica then asks the other members for that name, one after the other, so that only one copy
- * crosses the network. A member that is asked may have damage of its own, may lag, or may have overwritten the value. It then
- * answers that it has no copy. When nobody has one, readers get an error, and the replica tries again later.
+ * References differ between replicas, so the state machine gives each lost value a name that all members understand,
+ * such as a key and a revision. This replica then asks the other members for that name, one after the other, so that
+ * only one copy crosses the network. A member that is asked may have damage of its own, may lag, or may have
+ * overwritten the value. It then answers that it has no copy. When nobody has one, readers get an error, and the
+ * replica tries again later.
  *
  * The idea is that of Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage" (FAST 2018), §3.5.
  */

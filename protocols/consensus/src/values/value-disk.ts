@@ -96,7 +96,10 @@ export interface ValueFile {
   readonly undeleted: readonly (readonly ValueRef[])[];
   /** Adds a copy of `bytes`, which can be read at once. `ref` is higher than all earlier ones. */
   write(ref: ValueRef, bytes: Uint8Array): void;
-  /** Writes a copy of `bytes` in place of a value that is damaged or missing. It can be read at once, and is durable soon. */
+  /**
+   * Writes a copy of `bytes` in place of a value that is damaged or missing. It can be read at once, and is durable
+   * soon.
+   */
   replace(ref: ValueRef, bytes: Uint8Array): void;
   /**
    * Returns a value's bytes.

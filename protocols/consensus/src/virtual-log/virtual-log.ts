@@ -63,7 +63,10 @@ type At = Extract<VirtualLogMessage, { type: "at" }>;
 type Committed = Extract<LogOutput, { type: "committed" }>;
 
 export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
-  /** Whether a leader has contradicted an entry that this node knows to be committed. The node can never follow that leader. */
+  /**
+   * Whether a leader has contradicted an entry that this node knows to be committed. The node can never follow that
+   * leader.
+   */
   hasDiverged = false;
   private config: VirtualLogConfig;
   /**
@@ -171,8 +174,9 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   /**
    * Names the first members of a new log, if they were not known when it was created. Call this after recovery and
    * before the start. The log records them, and a log with records ignores the call.
-   * @param isResumed - Forces an existing log to continue with these members, without the agreement of its previous ones. All
-   *   its entries then count as committed (virtual-log-G11). That is done only once, so the first voter's id must be new.
+   * @param isResumed - Forces an existing log to continue with these members, without the agreement of its previous
+   *   ones. All its entries then count as committed (virtual-log-G11). That is done only once, so the first voter's id
+   *   must be new.
    */
   beginWith(initial: InitialMembers, firstCandidate?: NodeId, isResumed: boolean = false): void {
     if (this.isRecovered) return isResumed ? this.resumeWith(initialConfiguration(initial)) : undefined;

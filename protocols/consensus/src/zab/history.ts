@@ -24,8 +24,8 @@ export class History extends Log {
    */
   acceptedEpoch: Term = 0;
   /**
-   * The leader that proposed the accepted epoch. Empty if the epoch is only known from a snapshot, so that this node has
-   * promised it to no leader.
+   * The leader that proposed the accepted epoch. Empty if the epoch is only known from a snapshot, so that this node
+   * has promised it to no leader.
    */
   acceptedFrom: NodeId = "";
   /** The epoch of the last NEWLEADER that this node has accepted (the paper's `f.a`). Never above `acceptedEpoch`. */

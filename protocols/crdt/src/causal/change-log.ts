@@ -1,9 +1,10 @@
 /**
- * Remembers where the recent changes were made, and which dots they have removed. It serves replicas that catch up by version.
+ * Remembers where the recent changes were made, and which dots they have removed. It serves replicas that catch up by
+ * version.
  *
- * The state cannot tell either. It has no index from a dot to its place, so both sides of a catch-up would have to search all of it.
- * And it has no tombstones, so it shows that a dot was removed, but not by which change. A replica would therefore have to be told about
- * every removal in history, as in Yjs.
+ * The state cannot tell either. It has no index from a dot to its place, so both sides of a catch-up would have to
+ * search all of it. And it has no tombstones, so it shows that a dot was removed, but not by which change. A replica
+ * would therefore have to be told about every removal in history, as in Yjs.
  *
  * The log is bounded and is not stored. A replica that is further behind than the log reaches pays both of those costs.
  */
@@ -14,12 +15,14 @@ import { type Key } from "./stores.ts";
 
 /** The log holds at most this many dots and steps of paths. Overwriting a field of a list's element takes five. */
 export const LOG_SIZE = 5120;
-/** A long key counts as a further step for every so many characters, because the log may be all that keeps it in memory. */
+/**
+ * A long key counts as a further step for every so many characters, because the log may be all that keeps it in memory.
+ */
 const STEP_CHARACTERS = 48;
 
 /**
- * Paths from the root of the state, in one flat array because a tree for each change would take several times the memory. Each path's
- * keys are followed by a flag. It is true if dots may have been removed anywhere below that path.
+ * Paths from the root of the state, in one flat array because a tree for each change would take several times the
+ * memory. Each path's keys are followed by a flag. It is true if dots may have been removed anywhere below that path.
  */
 export type Paths = (Key | boolean)[];
 
@@ -36,7 +39,10 @@ export interface LogEntry {
 export class ChangeLog {
   private readonly entries: LogEntry[] = [];
   private size = 0;
-  /** For each actor's index, the dot of its latest change that is missing from the log. The log cannot serve a replica that lacks it. */
+  /**
+   * For each actor's index, the dot of its latest change that is missing from the log. The log cannot serve a replica
+   * that lacks it.
+   */
   private readonly forgotten = new Map<number, PackedDot>();
 
   record(entry: LogEntry): void {

@@ -65,7 +65,9 @@ export class Touched {
     }
   }
 
-  /** Like {@link clear}, but keeps the paths below, because they may lead to dots that concurrent changes have added. */
+  /**
+   * Like {@link clear}, but keeps the paths below, because they may lead to dots that concurrent changes have added.
+   */
   private widen(): void {
     if (this.whole) return;
     this.whole = true;

@@ -251,7 +251,8 @@ const identity: readonly Case[] = [
 
 /**
  * Returns the case that saves and loads a replica before each of its edits, as a web page does at each visit. Every
- * tenth visit has a new actor. The case is not part of {@link conformance}, because one long run finds more than many seeds.
+ * tenth visit has a new actor. The case is not part of {@link conformance}, because one long run finds more than many
+ * seeds.
  */
 export function reloading(visits: number): Case {
   return {

@@ -166,7 +166,9 @@ class JsonHandle extends Handle<Json | undefined> {
     return this.kind === "array" && key >= 0 && key < array.length ? array.at(key) : undefined;
   }
 
-  /** Replaces the content. The value must come from `normalJson`, because an error halfway would lose the old content. */
+  /**
+   * Replaces the content. The value must come from `normalJson`, because an error halfway would lose the old content.
+   */
   private assign(value: Json): void {
     if (value === null || typeof value !== "object") {
       this.clearBut(PLAIN);

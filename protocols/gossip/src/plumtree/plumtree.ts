@@ -109,9 +109,9 @@ export class Plumtree implements Process<BroadcastVocabulary>, Embedding<Broadca
   /** Ids whose payload has not arrived, each with the nodes that announced it, in the order of their announcements. */
   private readonly missing: Map<BroadcastId, readonly { readonly node: NodeId; readonly hops: number }[]> = new Map();
   /**
-   * The message ids to announce in the next IHAVE batch (the paper's lazyQueue). Each has the neighbours whose links were
-   * lazy when the message was delivered. They must get its id even if their link has turned eager since, because they did
-   * not get its payload (gossip-P3).
+   * The message ids to announce in the next IHAVE batch (the paper's lazyQueue). Each has the neighbours whose links
+   * were lazy when the message was delivered. They must get its id even if their link has turned eager since, because
+   * they did not get its payload (gossip-P3).
    */
   private pending: { readonly id: BroadcastId; readonly hops: number; readonly to: readonly NodeId[] }[] = [];
 

@@ -66,8 +66,8 @@ export function packKeyAnswer(wire: Wire, answer: KeyAnswer, maxBytes: number): 
 
 /**
  * Counts the members' answers about which address owns a name that two nodes claim (gossip-G55). Returns `undefined` if
- * the majority names this node, whose address is `self`, or if nobody has answered. Otherwise this node has lost, and the
- * result is the rival's address.
+ * the majority names this node, whose address is `self`, or if nobody has answered. Otherwise this node has lost, and
+ * the result is the rival's address.
  */
 export function nameOwner(wire: Wire, self: Address, payloads: Iterable<Uint8Array>): Address | undefined {
   const addresses: Address[] = [];

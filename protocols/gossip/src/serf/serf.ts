@@ -50,8 +50,8 @@ import { type ClockTimes, compactRecords, Snapshot, REJOIN_MS } from "./snapshot
 type Ctx = Context<SerfVocabulary>;
 
 /**
- * A node that lists more present members than this fetches no Lamport times (gossip-G52). In a large cluster, a push/pull at
- * every member for every join would cost too much.
+ * A node that lists more present members than this fetches no Lamport times (gossip-G52). In a large cluster, a
+ * push/pull at every member for every join would cost too much.
  */
 const SMALL_CLUSTER = 32;
 
@@ -123,8 +123,8 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     const { members } = this.swim;
     const before = members.present;
     this.swim.onMessage(this.inner(ctx), from, message);
-    // Gossip brings members, but not their Lamport times. If they are the cluster from before this node's restart, they would
-    // drop its events and queries as old. So fetch the times from the node that has told of them (gossip-G52).
+    // Gossip brings members, but not their Lamport times. If they are the cluster from before this node's restart, they
+    // would drop its events and queries as old. So fetch the times from the node that has told of them (gossip-G52).
     if (message.type === "packet" && members.present > before && before <= SMALL_CLUSTER) {
       this.swim.pushPull(this.inner(ctx), { address: from, purpose: "repair" });
     }
@@ -360,9 +360,10 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   /**
-   * Pings one of the seeds that are not in the member list. That seed then decides whether to rejoin (gossip-G49). Nobody
-   * reconnects to a member that has left, so seeds that restart and know only each other would otherwise stay apart. The ping
-   * goes over a stream, because the ack of a packet would carry the seed's gossip. Each member of a larger cluster pings less often.
+   * Pings one of the seeds that are not in the member list. That seed then decides whether to rejoin (gossip-G49).
+   * Nobody reconnects to a member that has left, so seeds that restart and know only each other would otherwise stay
+   * apart. The ping goes over a stream, because the ack of a packet would carry the seed's gossip. Each member of a
+   * larger cluster pings less often.
    */
   private pingSeed(ctx: Ctx): void {
     const { name, probeIntervalMs, reconnectMs } = this.config;
@@ -444,7 +445,8 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
       if (this.snapshot.forget(node)) this.write(ctx, { type: "notAlive", name: node });
     }
     if (replay === false) this.events.ignoreBefore(state.eventLTime);
-    // Without a snapshot, a node cannot tell an event that it has missed from one that it delivered before a restart (gossip-G51).
+    // Without a snapshot, a node cannot tell an event that it has missed from one that it delivered before a restart
+    // (gossip-G51).
     if (this.config.snapshot || replay === true) this.events.repair(ctx, state);
   }
 
@@ -548,7 +550,9 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     if (next !== undefined) this.reconnect(ctx, next.address);
   }
 
-  /** Records the clocks in the step that has advanced them, so that no stop can make this node deliver an event again. */
+  /**
+   * Records the clocks in the step that has advanced them, so that no stop can make this node deliver an event again.
+   */
   private writeClocks(ctx: Ctx): void {
     if (!this.config.snapshot) return;
     for (const record of this.snapshot.changedClocks(this.clockTimes)) this.write(ctx, record);

@@ -229,7 +229,8 @@ export function local(identity: SwimIdentity): SwimConfig {
 
 /**
  * Validates the settings.
- * @throws TypeError if a setting is unknown or has the wrong type, or RangeError that names an invalid setting and the reason.
+ * @throws TypeError if a setting is unknown or has the wrong type, or RangeError that names an invalid setting and the
+ *   reason.
  */
 export function checkConfig(config: SwimConfig): void {
   checkOptionNames(config, SWIM_SETTINGS);

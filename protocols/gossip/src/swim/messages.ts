@@ -174,7 +174,10 @@ export type SwimOutput =
   /** Another address claims the name of `member`. */
   | { readonly type: "conflict"; readonly member: MemberRecord; readonly claimed: Address }
   | { readonly type: "user"; readonly body: SerfMessage }
-  /** Serf's state from a received push/pull. It is output after the push/pull's members have been merged. `replay` is that of the join request, if there was one. */
+  /**
+   * Serf's state from a received push/pull. It is output after the push/pull's members have been merged. `replay` is
+   * that of the join request, if there was one.
+   */
   | { readonly type: "state"; readonly state: SerfState; readonly replay: boolean | undefined }
   /** A push/pull for a join has succeeded. */
   | { readonly type: "joined" }

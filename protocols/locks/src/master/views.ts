@@ -50,7 +50,10 @@ function lockView({ files, handles, sessions }: Cell, path: string): Answer {
   return { type: "lock", generation, mode: held[0]?.mode, holders, waiting, lockDelayMs };
 }
 
-/** A listing has no checksum of a file that the caller may not read, because it could test guesses at the contents with that. */
+/**
+ * A listing has no checksum of a file that the caller may not read, because it could test guesses at the contents with
+ * that.
+ */
 function listed({ files }: Cell, node: FileNode, principals: readonly string[]): Stat {
   return isAllowed(files, node, "read", principals) ? statOf(node) : { ...statOf(node), checksum: 0, length: 0 };
 }

@@ -7,7 +7,10 @@ import { SETTING_VARIABLES } from "./setting-variables.ts";
 
 const PREFIX = "QUORATE_";
 
-/** The variables that the commands and libraries read or set, besides the settings of a node. All names here lack the prefix. */
+/**
+ * The variables that the commands and libraries read or set, besides the settings of a node. All names here lack the
+ * prefix.
+ */
 const OTHER_VARIABLES = "CONFIG ENDPOINTS NODES PARTICIPANTS PASSWORD SEED SEQUENCER TOKEN";
 
 /** What Kubernetes sets in every pod for a Service whose name is `quorate` or begins with `quorate-`. */
@@ -19,10 +22,16 @@ const SERVICE_URL = /^(tcp|udp|sctp):\/\//;
 const TEST_VARIABLES =
   /^((TEST|BENCH|BANK|FUZZ)_\w+|CLONE|CONFIRMATIONS|DIAGRAMS|EXECUTION_APIS|GOLDEN|LIST_RUNS|PEERS_DIR|SAMPLES|SCREENSHOTS|SECRETS_MB|SEEDS|STATE_MB|TRACES|TRANSCRIPTS)$/;
 
-/** The key under which a process keeps the names that it has warned about. It is global, because each bundle has its own copy of this file. */
+/**
+ * The key under which a process keeps the names that it has warned about. It is global, because each bundle has its own
+ * copy of this file.
+ */
 const WARNED = Symbol.for("quorate.warnedVariables");
 
-/** Warns about each variable that begins with `QUORATE_` and that nothing reads. It does so once for each name in a process. */
+/**
+ * Warns about each variable that begins with `QUORATE_` and that nothing reads. It does so once for each name in a
+ * process.
+ */
 export function warnOfUnknownVariables(logger: { warn(text: string): void } = consoleLog): void {
   const warned = ((globalThis as { [WARNED]?: Set<string> })[WARNED] ??= new Set());
   for (const variable of Object.keys(process.env)) {

@@ -1,4 +1,7 @@
-/** Tests the client's HTTP/2 against Node's own server, which is strict about the protocol, and against hand-made frames. */
+/**
+ * Tests the client's HTTP/2 against Node's own server, which is strict about the protocol, and against hand-made
+ * frames.
+ */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

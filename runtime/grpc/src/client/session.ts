@@ -1,10 +1,11 @@
 /**
- * The client's end of an HTTP/2 connection (RFC 9113), on the frame reader and the HPACK code of our server. With `node:http2`,
- * a call costs the client three to four times as much processor time (docs/internals/decisions/0005-own-http2.md).
+ * The client's end of an HTTP/2 connection (RFC 9113), on the frame reader and the HPACK code of our server. With
+ * `node:http2`, a call costs the client three to four times as much processor time
+ * (docs/internals/decisions/0005-own-http2.md).
  *
- * It is much smaller than the server's end, because it has chosen its peer and so needs no defence against floods. Calls only record
- * what they want to send. Once in each turn of the event loop, {@link Http2Session.flush} turns that into frames, as far as the server's
- * limits allow, and writes them all at once.
+ * It is much smaller than the server's end, because it has chosen its peer and so needs no defence against floods.
+ * Calls only record what they want to send. Once in each turn of the event loop, {@link Http2Session.flush} turns that
+ * into frames, as far as the server's limits allow, and writes them all at once.
  */
 
 import { EventEmitter } from "node:events";
@@ -34,9 +35,15 @@ import type { TransportSession, TransportStream } from "./transport.ts";
 const STREAM_WINDOW = 1 << 20;
 const CONNECTION_WINDOW = 8 << 20;
 const HEADER_LIST_BYTES = 1 << 20;
-/** HTTP/2 never reuses a stream id, and has none above this one. A client with a thousand calls a second reaches it in twelve days. */
+/**
+ * HTTP/2 never reuses a stream id, and has none above this one. A client with a thousand calls a second reaches it in
+ * twelve days.
+ */
 const LAST_STREAM_ID = 2 ** 31 - 1;
-/** HPACK's instruction to shrink the dynamic table to nothing. We never use that table, and so fit any size that a server allows. */
+/**
+ * HPACK's instruction to shrink the dynamic table to nothing. We never use that table, and so fit any size that a
+ * server allows.
+ */
 const NO_TABLE = Buffer.of(0x20);
 /** The number of encoded header fields that a session keeps. */
 const KEPT_FIELDS = 100;
@@ -64,7 +71,9 @@ export class Http2Session implements TransportSession, FrameSink {
   /** The streams of which the server has not been told yet, oldest first. */
   private readonly waiting = new Set<ClientStream>();
   private readonly open = new Map<number, ClientStream>();
-  /** The open streams that may have data to send. They take turns, so that a large request does not hold up a small one. */
+  /**
+   * The open streams that may have data to send. They take turns, so that a large request does not hold up a small one.
+   */
   private readonly sending = new Set<ClientStream>();
   /** The callbacks of the unanswered PINGs, oldest first. */
   private readonly pings: ((error: null) => void)[] = [];
@@ -222,7 +231,9 @@ export class Http2Session implements TransportSession, FrameSink {
     this.onAccepted = undefined;
   }
 
-  /** Takes no more calls. The server will not process the streams after `lastId`, so those may safely be sent elsewhere. */
+  /**
+   * Takes no more calls. The server will not process the streams after `lastId`, so those may safely be sent elsewhere.
+   */
   private drain(lastId: number): void {
     this.closed = true;
     const refused = [...this.open.values()].filter(({ id }) => id > lastId);

@@ -1,7 +1,7 @@
 /**
- * What the gRPC client needs in order to move bytes. In production, session.ts provides it with HTTP/2. The simulator provides it on its
- * own network, so that everything above runs there unchanged: timeouts, keepalive PINGs, and the decision whether a failed call may have
- * been executed.
+ * What the gRPC client needs in order to move bytes. In production, session.ts provides it with HTTP/2. The simulator
+ * provides it on its own network, so that everything above runs there unchanged: timeouts, keepalive PINGs, and the
+ * decision whether a failed call may have been executed.
  */
 
 /**

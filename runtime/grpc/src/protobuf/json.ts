@@ -1,6 +1,6 @@
 /**
- * Converts between encoded messages and the JSON mapping of proto3: 64-bit integers are strings, bytes are base64, enums
- * are names, and default values are omitted.
+ * Converts between encoded messages and the JSON mapping of proto3: 64-bit integers are strings, bytes are base64,
+ * enums are names, and default values are omitted.
  */
 
 import {
@@ -33,8 +33,8 @@ export function jsonOfBinary(schema: DescMessage, bytes: Uint8Array): JsonObject
 }
 
 /**
- * Encodes a message that is given as parsed JSON. Fields may have their names from the .proto file or in lowerCamelCase,
- * and numbers may stand for strings and names. Unknown members are ignored.
+ * Encodes a message that is given as parsed JSON. Fields may have their names from the .proto file or in
+ * lowerCamelCase, and numbers may stand for strings and names. Unknown members are ignored.
  * @throws ProtobufError if a value has the wrong type, or is not a name of its enum.
  */
 export function binaryOfJson(schema: DescMessage, json: unknown): Buffer {
@@ -46,10 +46,11 @@ export function binaryOfJson(schema: DescMessage, json: unknown): Buffer {
 }
 
 /**
- * Removes the members that the schema does not have. The library's own option for this also ignores unknown names of enums,
- * so that a mistyped target of a comparison would compare something else. It also removes the members that are null,
- * which some clients send for the unused members of a oneof, and which the library would count as set.
- * @throws Error if bytes contain a space. The library skips spaces in base64, so it would store a plain text as garbage.
+ * Removes the members that the schema does not have. The library's own option for this also ignores unknown names of
+ * enums, so that a mistyped target of a comparison would compare something else. It also removes the members that are
+ * null, which some clients send for the unused members of a oneof, and which the library would count as set.
+ * @throws Error if bytes contain a space. The library skips spaces in base64, so it would store a plain text as
+ *   garbage.
  */
 function knownIn(schema: DescMessage | undefined, json: unknown, depth: number): unknown {
   if (schema === undefined || typeof json !== "object" || json === null || depth === 0) return json;

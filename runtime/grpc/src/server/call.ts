@@ -37,8 +37,8 @@ export function endUnread(call: Pick<ServerCall, "writableBytes" | "finish">): b
 /** A gRPC call as its handler sees it. */
 export interface ServerCall {
   /**
-   * Called once if the client cancels, the connection breaks, the deadline passes or a request is malformed; not after the
-   * handler has ended the call.
+   * Called once if the client cancels, the connection breaks, the deadline passes or a request is malformed; not after
+   * the handler has ended the call.
    */
   onCancel: (() => void) | undefined;
   /** Called when the send queue is empty again after some output had to wait. */

@@ -172,8 +172,8 @@ export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
   }
 
   /**
-   * Sends a GOAWAY on all connections, so that their clients connect again for their next calls. Running calls continue,
-   * and new connections are accepted.
+   * Sends a GOAWAY on all connections, so that their clients connect again for their next calls. Running calls
+   * continue, and new connections are accepted.
    */
   askToReconnect(): void {
     for (const connection of this.connections) connection.shutdown();

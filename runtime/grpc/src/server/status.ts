@@ -32,7 +32,9 @@ const contentType: HeaderPair = ["content-type", "application/grpc"];
 /** The response headers of every call, as a HEADERS frame without a stream id. */
 export const responseHead: Buffer = headersFrame([[":status", "200"], contentType], 0);
 
-/** The trailers of every call that succeeds. grpc-go always adds a message, and Erlang's eetcd does not work without it. */
+/**
+ * The trailers of every call that succeeds. grpc-go always adds a message, and Erlang's eetcd does not work without it.
+ */
 export const okTrailers: Buffer = headersFrame(
   [
     ["grpc-status", "0"],

@@ -30,7 +30,9 @@ export function withDiskIds(configuration: Configuration, change: MembershipChan
  */
 const translated = new WeakMap<Configuration, Configuration>();
 
-/** Returns a configuration with names in place of disk ids. A member whose disk was replaced does not count as removed. */
+/**
+ * Returns a configuration with names in place of disk ids. A member whose disk was replaced does not count as removed.
+ */
 export function namedConfiguration(configuration: Configuration): Configuration {
   let named = translated.get(configuration);
   if (named !== undefined) return named;

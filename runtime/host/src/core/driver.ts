@@ -38,7 +38,9 @@ const MAX_DEFERRED = 10_000;
 
 /** The disk counts as stalled once records have waited for this long without any write completing. */
 const STALLED_MS = 3000;
-/** A longer gap between two steps counts as only this much waiting, because the event loop may have been paused instead. */
+/**
+ * A longer gap between two steps counts as only this much waiting, because the event loop may have been paused instead.
+ */
 const MAX_GAP_MS = 1000;
 
 /** Explains a stalled disk to clients and operators. */
@@ -268,8 +270,8 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   }
 
   /**
-   * Called when the shared log is durable up to `logPosition`. Releases the effects that were waiting for those records, and
-   * then tells the process.
+   * Called when the shared log is durable up to `logPosition`. Releases the effects that were waiting for those
+   * records, and then tells the process.
    */
   onDurable(logPosition: number): void {
     const { logPositions } = this;

@@ -3,11 +3,17 @@
 import type { ChangeProblem } from "@quorate/consensus";
 
 export type HostErrorData =
-  /** A peer has refused this node, because of its release, its certificate or its settings, or because its cluster was replaced. */
+  /**
+   * A peer has refused this node, because of its release, its certificate or its settings, or because its cluster was
+   * replaced.
+   */
   | { readonly code: "refused"; readonly peer: string; readonly reason: string }
   /** This member's disk was wiped, replaced or rolled back, and the node may not or cannot rejoin by itself. */
   | { readonly code: "lostData"; readonly reason: string }
-  /** The disk belongs to a cluster that was founded beside an older one. The node keeps its data, and never serves it again. */
+  /**
+   * The disk belongs to a cluster that was founded beside an older one. The node keeps its data, and never serves it
+   * again.
+   */
   | { readonly code: "secondCluster"; readonly reason: string }
   /** The cluster has, or is about to get, several members, but this node would found it again if it lost its disk. */
   | { readonly code: "foundsAlone"; readonly node: string }
@@ -62,7 +68,10 @@ export const RESUMED =
 export const DIVERGED =
   "it has committed entries that the leader lacks, as happens when the other members were restored from earlier snapshots. Those writes are lost to the cluster, and revisions and fencing tokens may repeat: restart the clients";
 
-/** Tells the operator how to keep a new cluster apart from an old one that still lists its machines (admission-A2, admission-A8). */
+/**
+ * Tells the operator how to keep a new cluster apart from an old one that still lists its machines (admission-A2,
+ * admission-A8).
+ */
 export const OWN_TOKEN =
   "A new cluster on an old one's machines needs new data directories and a token of its own. In a program, that is the `cluster` option. For a server, it is --cluster-token, --initial-cluster-token for quorate etcd, or QUORATE_CLUSTER_TOKEN for quorate zookeeper";
 

@@ -34,9 +34,10 @@ import { HostedProcess } from "./hosted-process.ts";
 /** The id that marks the admission process's messages and records. Other processes have higher ids. */
 export const ADMISSION = 0;
 /**
- * The disk id under which a node starts its groups if another cluster has replaced its own (admission-A10). The groups then replay their logs,
- * so that the node's status and backups show all of its data to an operator who must undo a recovery. No configuration lists
- * this id, so even a former sole voter cannot elect itself, and the admission process lets no peer's message through.
+ * The disk id under which a node starts its groups if another cluster has replaced its own (admission-A10). The groups
+ * then replay their logs, so that the node's status and backups show all of its data to an operator who must undo a
+ * recovery. No configuration lists this id, so even a former sole voter cannot elect itself, and the admission process
+ * lets no peer's message through.
  */
 export const NON_MEMBER = "#non-member";
 /** How often the process is told about changes in the groups, and how far the log is durable. */
@@ -94,9 +95,10 @@ export class HostedAdmission {
     this.hosted.start();
     this.timer = setInterval(() => this.poll(), POLL_MS);
     unref(this.timer);
-    // A leader can commit commands and be gone again between two polls. The process must not miss the first one, because
-    // empty disks join only a cluster that has served, and one that has not may give up its data (admission-A2, admission-A8).
-    // After a restore, the disks that have had a leader are also the ones whose writes are kept (admission-A11).
+    // A leader can commit commands and be gone again between two polls. The process must not miss the first one,
+    // because empty disks join only a cluster that has served, and one that has not may give up its data (admission-A2,
+    // admission-A8). After a restore, the disks that have had a leader are also the ones whose writes are kept
+    // (admission-A11).
     for (const group of this.options.groups()) {
       group.listen((output) => {
         if (output.type === "role" && output.leader !== undefined) this.poll();
@@ -186,7 +188,8 @@ export class HostedAdmission {
     }
     if (status.stopReason?.type === "clusterReplaced" && before?.stopReason?.type !== "clusterReplaced") {
       const { peer } = status.stopReason;
-      // A running node gets this stop reason only if the new cluster lists it, which is a normal step of `quorate resume`.
+      // A running node gets this stop reason only if the new cluster lists it, which is a normal step of
+      // `quorate resume`.
       if (before !== undefined) options.logger.warn({}, awaitedText(peer, options.self));
       else options.logger.error({}, clusterReplacedText(peer, options.self));
     }

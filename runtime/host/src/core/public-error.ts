@@ -9,9 +9,10 @@ import { QuorateError } from "@quorate/calls";
 import { HostError } from "./errors.ts";
 
 /**
- * Returns the error to hand to an application in place of a `HostError`, `StorageError`, `ListenError` or `ServerError`.
- * A wrong option becomes a TypeError or a RangeError, and everything else a QuorateError. Each has the original as its
- * `cause`. Any other error, such as one that the application's own function has thrown, is returned unchanged.
+ * Returns the error to hand to an application in place of a `HostError`, `StorageError`, `ListenError` or
+ * `ServerError`. A wrong option becomes a TypeError or a RangeError, and everything else a QuorateError. Each has the
+ * original as its `cause`. Any other error, such as one that the application's own function has thrown, is returned
+ * unchanged.
  */
 export function publicError(error: unknown): Error {
   if (!isError(error)) return new Error(String(error), { cause: error });

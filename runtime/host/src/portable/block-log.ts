@@ -2,10 +2,10 @@
  * A write-ahead log with atomic checkpoints, on a {@link Storage} that can only write and delete numbered blocks.
  *
  * Records that arrive while a block is being written form the next block, so one write covers many of them (group
- * commit). A checkpoint can be larger than any block, so its records are appended to the same log as _pieces_, in between
- * the ordinary records. A final _commit_ entry makes it valid. Until that entry is durable, recovery ignores the pieces and
- * uses the records that they would have replaced, which is why a crash at any moment is harmless (K7). Only then are the
- * old blocks deleted.
+ * commit). A checkpoint can be larger than any block, so its records are appended to the same log as _pieces_, in
+ * between the ordinary records. A final _commit_ entry makes it valid. Until that entry is durable, recovery ignores
+ * the pieces and uses the records that they would have replaced, which is why a crash at any moment is harmless (K7).
+ * Only then are the old blocks deleted.
  */
 
 import { bytes, type Codec, crc32c, MalformedInput, Reader, uint, union, Writer } from "@quorate/kernel";
@@ -249,7 +249,9 @@ class BlockLog implements MemberLog {
   }
 }
 
-/** Puts entries into the order of recovery: a group's checkpoint first, then the records appended since it began (K13). */
+/**
+ * Puts entries into the order of recovery: a group's checkpoint first, then the records appended since it began (K13).
+ */
 class Replay {
   private readonly begins: ReadonlyMap<number, number>;
   private readonly visit: Visitor;

@@ -45,7 +45,8 @@ const nodeDefaults = () => import("@quorate/host/node-defaults");
 /**
  * Creates a node that can host replicated groups. With TCP and a data directory, this is the server's own `Node`, which
  * can also repair a damaged disk. Otherwise it is a `PortableNode`.
- * @param onFatal - Is called if the host stops because of an error after its start. Call `stop` to release its resources.
+ * @param onFatal - Is called if the host stops because of an error after its start. Call `stop` to release its
+ *   resources.
  * @throws TypeError that names the wrong option.
  */
 export async function createHost(

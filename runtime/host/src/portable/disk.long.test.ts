@@ -1,4 +1,6 @@
-/** Tests that a member marks its commit index as a hint in the write-ahead log, and that it reports a disk that hangs. */
+/**
+ * Tests that a member marks its commit index as a hint in the write-ahead log, and that it reports a disk that hangs.
+ */
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";

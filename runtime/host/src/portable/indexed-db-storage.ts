@@ -13,8 +13,8 @@ const PAGE_BLOCKS = 64;
 const LOCK_MS = 3000;
 
 /**
- * Keeps a member's log in the IndexedDB database `name`, so that it survives a reload and a restart of the browser. Each
- * member needs a database of its own. It works in pages and in workers.
+ * Keeps a member's log in the IndexedDB database `name`, so that it survives a reload and a restart of the browser.
+ * Each member needs a database of its own. It works in pages and in workers.
  *
  * Opening it fails if another tab is using the same database. A browser may evict the data of a site when the disk is
  * full, unless you call `navigator.storage.persist()`.

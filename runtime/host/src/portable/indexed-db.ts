@@ -64,7 +64,8 @@ export function openDatabase(name: string, stores: readonly string[], storeOptio
     request.addEventListener("error", () => reject(request.error));
     request.addEventListener("success", () => {
       const database = request.result;
-      // Close the connection if somebody deletes the database, or the deletion would wait forever. Later transactions fail.
+      // Close the connection if somebody deletes the database, or the deletion would wait forever. Later transactions
+      // fail.
       database.addEventListener("versionchange", () => database.close());
       resolve(database);
     });
@@ -86,7 +87,8 @@ export function isConnected(database: Database): boolean {
 
 /**
  * Runs one transaction, and resolves to its requests' results once it has committed. `action` makes and returns all the
- * requests at once. The browser can then finish without the page, so a frozen or closed tab does not hold up the others.
+ * requests at once. The browser can then finish without the page, so a frozen or closed tab does not hold up the
+ * others.
  * @param durability - With `relaxed`, the commit does not wait for the disk, so a power cut can undo it.
  * @throws QuorateError `storage`
  */

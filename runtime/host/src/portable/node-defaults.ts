@@ -114,8 +114,8 @@ async function refuseToken(dataDir: string, clusterToken: string, how: string): 
 }
 
 /**
- * Returns a portable node's cluster token. It differs from that of a `Node` with the same `cluster`, because the two kinds
- * cannot share connections or files.
+ * Returns a portable node's cluster token. It differs from that of a `Node` with the same `cluster`, because the two
+ * kinds cannot share connections or files.
  */
 function portableToken({ cluster }: Settings): string {
   return `portable ${cluster}`;

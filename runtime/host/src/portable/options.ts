@@ -35,7 +35,8 @@ export interface Transport {
   checkAddress?(address: string): void;
   /**
    * Sends a message without waiting. The transport may keep `message`, which nobody else uses afterwards. If the
-   * recipient is unknown, unreachable or far behind, it drops the message instead of throwing or queueing without limit.
+   * recipient is unknown, unreachable or far behind, it drops the message instead of throwing or queueing without
+   * limit.
    */
   send(to: string, message: Uint8Array): void;
   /** Releases all connections and timers. No message is delivered afterwards. */
@@ -56,8 +57,8 @@ export interface Endpoint {
 
 /**
  * Keeps the log of one member as numbered blocks of bytes. Batching, checksums, atomic checkpoints and the detection of
- * lost data are built on top of it, so any key-value store or table will do. A member makes one call at a time, and stops
- * if one fails. `storageConformance` of `quorate/process` tests an implementation.
+ * lost data are built on top of it, so any key-value store or table will do. A member makes one call at a time, and
+ * stops if one fails. `storageConformance` of `quorate/process` tests an implementation.
  *
  * @example
  * const storage = {
@@ -79,7 +80,9 @@ export interface Storage {
    * block or nothing.
    */
   write(index: number, block: Uint8Array): void | Promise<void>;
-  /** Frees the blocks with lower indexes. It need not be atomic or durable, since blocks that stay behind are ignored. */
+  /**
+   * Frees the blocks with lower indexes. It need not be atomic or durable, since blocks that stay behind are ignored.
+   */
   deleteBefore(index: number): void | Promise<void>;
   close?(): void | Promise<void>;
 }
@@ -95,13 +98,14 @@ export interface MemberOptions {
   /** A secret of at least 16 characters that all members share. TCP then uses TLS with a key derived from it. */
   readonly secret?: string | undefined;
   /**
-   * Certificates in PEM format for mutual TLS. Each member's certificate has its name as a DNS name in `subjectAltName`.
-   * `false` allows plain TCP between machines, where anybody who reaches the port can act as a member.
+   * Certificates in PEM format for mutual TLS. Each member's certificate has its name as a DNS name in
+   * `subjectAltName`. `false` allows plain TCP between machines, where anybody who reaches the port can act as a
+   * member.
    */
   readonly tls?: { readonly cert: string; readonly key: string; readonly ca: string } | false | undefined;
   /**
-   * Receives log lines, for example about elections and refused connections. By default, warnings and errors are printed
-   * to the console.
+   * Receives log lines, for example about elections and refused connections. By default, warnings and errors are
+   * printed to the console.
    */
   readonly logger?: Log | undefined;
 }

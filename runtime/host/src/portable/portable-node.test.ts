@@ -6,7 +6,10 @@ import { until } from "@quorate/testkit/wait";
 import { startMember, storageIn } from "./members.fixture.ts";
 import type { Endpoint, HostOptions, Transport } from "./options.ts";
 
-/** An in-memory network that routes each message by its receiver's address. Like `webSocketTransport`, it throws for an empty address. */
+/**
+ * An in-memory network that routes each message by its receiver's address. Like `webSocketTransport`, it throws for an
+ * empty address.
+ */
 class Network {
   private readonly endpoints = new Map<string, Endpoint>();
   private readonly disks = new Map<string, Map<number, Uint8Array>>();

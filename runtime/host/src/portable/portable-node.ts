@@ -44,7 +44,9 @@ export interface PortableNodeOptions {
   readonly cluster: string;
   readonly transport: Transport;
   readonly openLog: OpenLog;
-  /** False if the processes stay correct when they lose their records, so that a member may come back with an empty log. */
+  /**
+   * False if the processes stay correct when they lose their records, so that a member may come back with an empty log.
+   */
   readonly isPersistent: boolean;
   /** False if this member may join a cluster, but must not help to found one. Default true. */
   readonly mayFound?: boolean;
@@ -59,8 +61,8 @@ export interface PortableNodeOptions {
  */
 const ANSWER_MS = 500;
 /**
- * After this many records of the admission process, the node replaces them by the last one. Otherwise they would pile up
- * if no other process ever wrote a checkpoint.
+ * After this many records of the admission process, the node replaces them by the last one. Otherwise they would pile
+ * up if no other process ever wrote a checkpoint.
  */
 const CHECKPOINT_RECORDS = 1000;
 
@@ -76,8 +78,8 @@ export class PortableNode {
   private readonly warnings: PeerWarnings;
   private admission: HostedAdmission | undefined;
   /**
-   * The admission process's latest record. It is in the same log as the votes, so if they are lost or rolled back, it is
-   * too, and the other members notice.
+   * The admission process's latest record. It is in the same log as the votes, so if they are lost or rolled back, it
+   * is too, and the other members notice.
    */
   private admissionRecord: Uint8Array | undefined;
   private pageRecords = 0;
@@ -144,7 +146,8 @@ export class PortableNode {
 
   /**
    * Hosts a replicated state machine. Call it before {@link start}.
-   * @param loadInitialState - Supplies the state with which an empty disk founds a cluster. Only a node's sole group may have one.
+   * @param loadInitialState - Supplies the state with which an empty disk founds a cluster. Only a node's sole group
+   *   may have one.
    * @throws HostError if the id is in use.
    */
   replicate<Result>(options: GroupOptions<Result>, loadInitialState?: LoadInitialState): Group<Result> {
@@ -341,7 +344,9 @@ export class PortableNode {
     return position;
   }
 
-  /** Replaces the admission process's earlier records with its last one, so that the old part of the log can be deleted. */
+  /**
+   * Replaces the admission process's earlier records with its last one, so that the old part of the log can be deleted.
+   */
   private checkpointAdmission(): void {
     this.pageRecords = 0;
     if (this.admissionRecord !== undefined) this.log!.checkpoint(ADMISSION, [this.admissionRecord]);
@@ -401,8 +406,8 @@ export class PortableNode {
   }
 
   /**
-   * The members in this node's log, or in its options if the log has none. If the two have different addresses for a member,
-   * either may be out of date. The options win, unless the member itself gives the address that is in the log.
+   * The members in this node's log, or in its options if the log has none. If the two have different addresses for a
+   * member, either may be out of date. The options win, unless the member itself gives the address that is in the log.
    */
   private get members(): ReadonlyMap<NodeId, string> {
     const configured = this.options.members;

@@ -2,11 +2,11 @@
  * A transport on WebSockets. A browser cannot accept connections, so messages go through a _relay_: a few lines in any
  * WebSocket server, which pass each message on to the member that it names.
  *
- * The address of a member is the URL of the relay at which it receives. All members may share one relay. Members that are
- * servers can each run their own instead, and then no single relay can stop the cluster.
+ * The address of a member is the URL of the relay at which it receives. All members may share one relay. Members that
+ * are servers can each run their own instead, and then no single relay can stop the cluster.
  *
- * Every frame is a name followed by a message. The first frame to a relay has the member's own name, and one byte that says
- * whether the member receives there. Later frames name the recipient, and the relay replaces that by the sender.
+ * Every frame is a name followed by a message. The first frame to a relay has the member's own name, and one byte that
+ * says whether the member receives there. Later frames name the recipient, and the relay replaces that by the sender.
  */
 
 import { checkOptionNames, MalformedInput, Reader, refuseOptions, text, Writer } from "@quorate/kernel";

@@ -33,40 +33,45 @@ export interface NodeOptions {
    */
   readonly foundsAlone?: boolean;
   /**
-   * Whether this node is the only member, and its service finds other nodes by itself. It then opens no peer port, so that
-   * nobody can draw it into a cluster, and leaves the mark of `quorate init` to that service.
+   * Whether this node is the only member, and its service finds other nodes by itself. It then opens no peer port, so
+   * that nobody can draw it into a cluster, and leaves the mark of `quorate init` to that service.
    */
   readonly isIndependent?: boolean;
   /** Where to listen for peers, if not at this node's own address in `members`. */
   readonly listen?: Address | PeerPort;
   /**
-   * The operator's name or token for the cluster. Nodes with different cluster tokens never form a cluster, and a data directory
-   * only opens with the cluster token that it was created with.
+   * The operator's name or token for the cluster. Nodes with different cluster tokens never form a cluster, and a data
+   * directory only opens with the cluster token that it was created with.
    */
   readonly clusterToken?: string;
   /** Whether each member may reach the others through tunnels of its own, so that their lists of addresses differ. */
   readonly mayTunnel?: boolean;
-  /** What the founders must have in common besides their names and their data. The cluster identity keeps it for later members. */
+  /**
+   * What the founders must have in common besides their names and their data. The cluster identity keeps it for later
+   * members.
+   */
   readonly foundingSettings?: string | undefined;
-  /** Whether the cluster goes on by itself after most of its disks were rolled back. Default: it waits for an operator. */
+  /**
+   * Whether the cluster goes on by itself after most of its disks were rolled back. Default: it waits for an operator.
+   */
   readonly resumesUnasked?: boolean;
   /**
-   * Whether no client has ever stored anything here. If such a cluster turns out to be a second one, a node with `rejoin`
-   * joins the first instead of stopping for good.
+   * Whether no client has ever stored anything here. If such a cluster turns out to be a second one, a node with
+   * `rejoin` joins the first instead of stopping for good.
    */
   readonly isUnused?: () => boolean;
   /** Settings that members compare in the handshake, in addition to their groups' consensus protocols. */
   readonly settings?: readonly SharedSetting[];
   readonly dataDir: string;
   /**
-   * A directory outside `dataDir` for the write-ahead log, which no other node may share. An existing log is moved there
-   * at the start. If it holds the log of an earlier data directory, an empty `dataDir` can only join a cluster.
+   * A directory outside `dataDir` for the write-ahead log, which no other node may share. An existing log is moved
+   * there at the start. If it holds the log of an earlier data directory, an empty `dataDir` can only join a cluster.
    */
   readonly logDir?: string | undefined;
   /**
-   * Lets a node that has lost its data rejoin under its old name. An empty data directory then replaces the lost one. With
-   * an outdated or damaged directory, the node waits until a majority has gone on without it, and then stops, so that its
-   * next start can move the data aside. By default, the node stops with an error in both cases.
+   * Lets a node that has lost its data rejoin under its old name. An empty data directory then replaces the lost one.
+   * With an outdated or damaged directory, the node waits until a majority has gone on without it, and then stops, so
+   * that its next start can move the data aside. By default, the node stops with an error in both cases.
    */
   readonly rejoin?: boolean | undefined;
   /** The file system to store data on. Default: the local disk. */
@@ -79,7 +84,10 @@ export interface NodeOptions {
    * leadership. Default 250 ms; half an election timeout is a good value.
    */
   readonly slowMs?: number;
-  /** The pause between two passes of the scrub, which reads all data to find and repair damage. Default one hour; 0 turns it off. */
+  /**
+   * The pause between two passes of the scrub, which reads all data to find and repair damage. Default one hour; 0
+   * turns it off.
+   */
   readonly scrubMs?: number;
   readonly logger?: Logger;
   /** Receives the node's events, such as elections. They are also sent to the logger. */

@@ -148,7 +148,9 @@ export class Node {
     return this.admissionStatus?.cluster?.id ?? "";
   }
 
-  /** What the cluster's founders have agreed on. It is known from the beginning of the start, if the disk has a cluster. */
+  /**
+   * What the cluster's founders have agreed on. It is known from the beginning of the start, if the disk has a cluster.
+   */
   get clusterIdentity(): ClusterIdentity | undefined {
     return this.admissionStatus?.cluster ?? this.admission.storedIdentity;
   }
@@ -163,7 +165,10 @@ export class Node {
     return this.admission.process?.status;
   }
 
-  /** Whether the disk is outdated or damaged, or its cluster was replaced. Only the admission process then takes part in the cluster. */
+  /**
+   * Whether the disk is outdated or damaged, or its cluster was replaced. Only the admission process then takes part in
+   * the cluster.
+   */
   get isQuarantined(): boolean {
     return this.admission.isQuarantined;
   }
@@ -224,7 +229,10 @@ export class Node {
     return { name, dataDir: options.dataDir, stalledMs: health.stalledMs, admissionFault: admission.faultOf(id) };
   }
 
-  /** Lets the cluster go on from the disk of `AdmissionStatus.resumeSource`, if there is one. Acknowledged writes may be lost. */
+  /**
+   * Lets the cluster go on from the disk of `AdmissionStatus.resumeSource`, if there is one. Acknowledged writes may be
+   * lost.
+   */
   resumeCluster(): void {
     this.admission.process?.tell({ type: "resume" });
   }
@@ -254,7 +262,8 @@ export class Node {
   /**
    * Hosts a replicated state machine, either before the start or while the node is running. A group that has data from
    * an earlier run must be added before the start, so that its data is recovered.
-   * @param loadInitialState - Supplies the state with which an empty disk founds a cluster. Only a node's sole group may have one.
+   * @param loadInitialState - Supplies the state with which an empty disk founds a cluster. Only a node's sole group
+   *   may have one.
    * @throws HostError if the id is in use, or was used before.
    */
   replicate<Result>(options: GroupOptions<Result>, loadInitialState?: LoadInitialState): Group<Result> {

@@ -22,7 +22,9 @@ const LEARNER: Configuration = { ...VOTER, voters: ["n2"], learners: ["n1"] };
 const COPIES = ["set-aside-1", "before-recovery-c", "set-aside-2", "before-recovery-b", "before-recovery-a"];
 const ALL = [...COPIES, "set-aside-3", "own-1", "own-2", "own-3", "wal"];
 
-/** Runs the clean-up on a member whose second group is in the given state, and returns the directories that it deletes. */
+/**
+ * Runs the clean-up on a member whose second group is in the given state, and returns the directories that it deletes.
+ */
 async function deletedBy(t: TestContext, configuration: Configuration, fault = "", commitIndex = 5) {
   const dataDir = temporaryDirectory(t);
   for (const [age, name] of ALL.entries()) {

@@ -1,8 +1,8 @@
 /**
  * Deletes old copies of a member's data, so that repeated rejoins and recoveries do not fill its disk.
  *
- * A rejoin moves the former data to `set-aside-*`, and `quorate recover` moves it to `before-recovery-*`. Such a copy may
- * be the only one with some of the data until the member has rejoined. So nothing is deleted before that, and the
+ * A rejoin moves the former data to `set-aside-*`, and `quorate recover` moves it to `before-recovery-*`. Such a copy
+ * may be the only one with some of the data until the member has rejoined. So nothing is deleted before that, and the
  * latest copies stay for the operator.
  */
 

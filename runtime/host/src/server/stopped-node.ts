@@ -42,7 +42,10 @@ export interface NewMember {
   /** The founders of the new cluster, this node included. */
   readonly founders: readonly NodeId[];
   readonly clusterToken: string;
-  /** Identifies the state, so that members with different ones refuse each other, and names the clusters that it replaces. */
+  /**
+   * Identifies the state, so that members with different ones refuse each other, and names the clusters that it
+   * replaces.
+   */
   readonly origin: DataOrigin;
 }
 

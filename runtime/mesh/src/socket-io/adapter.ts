@@ -98,8 +98,8 @@ class MeshAdapter extends MemoryAdapter implements Receiver<Message> {
   private readonly timeoutMs: number;
   private readonly joinTimes = new JoinTimes();
   /**
-   * While a late call runs, the time at which it was made. A late `socketsJoin` counts from then, so that the sockets get
-   * the events that followed it.
+   * While a late call runs, the time at which it was made. A late `socketsJoin` counts from then, so that the sockets
+   * get the events that followed it.
    */
   private lateCallMs: number | undefined;
 
@@ -213,7 +213,9 @@ class MeshAdapter extends MemoryAdapter implements Receiver<Message> {
     return { rooms: [...rooms], except: [...except], flags, calledMs };
   }
 
-  /** Carries out another instance's call. If it is late, it affects only the sockets that were there when it was made. */
+  /**
+   * Carries out another instance's call. If it is late, it affects only the sockets that were there when it was made.
+   */
   onMessage(message: Message, reply: Reply): Promise<void> | void {
     if (!("to" in message)) return this.execute(message, reply);
     const { rooms, except, calledMs = Infinity } = message.to;
@@ -230,7 +232,9 @@ class MeshAdapter extends MemoryAdapter implements Receiver<Message> {
     }
   }
 
-  /** Returns the ids of the sockets that came into these rooms after `wallMs`. No rooms stand for the whole namespace. */
+  /**
+   * Returns the ids of the sockets that came into these rooms after `wallMs`. No rooms stand for the whole namespace.
+   */
   private arrivedAfter(wallMs: number, rooms: readonly Room[]): readonly string[] {
     const { sockets } = this.namespace;
     if (rooms.length === 0) return [...sockets.keys()].filter((id) => sockets.get(id)!.handshake.issued > wallMs);

@@ -3,8 +3,8 @@
  * collects the answers to requests.
  *
  * The servers are listed in a presence, because a member of the mesh need not run Socket.IO. A request goes to all of
- * them, and one that lacks the namespace says so. A list for each namespace would always be a little out of date, because
- * a dynamic namespace appears at the moment when a client asks for it.
+ * them, and one that lacks the namespace says so. A list for each namespace would always be a little out of date,
+ * because a dynamic namespace appears at the moment when a client asks for it.
  */
 
 import { startTimer } from "@quorate/calls";
@@ -28,7 +28,10 @@ export interface Answers {
   onAnswer(answer: unknown): boolean;
   /** Called when a server lacks the namespace, or has gone before it had answered enough. */
   onAbsent?(): void;
-  /** Called once, with the number of servers that have not answered in time. Without it, answers count until the timeout. */
+  /**
+   * Called once, with the number of servers that have not answered in time. Without it, answers count until the
+   * timeout.
+   */
   onEnd?(missing: number): void;
 }
 
@@ -59,7 +62,10 @@ interface Request extends Answers {
   readonly finish: (() => void) | undefined;
 }
 
-/** In a large mesh, the presence lists a new server only once gossip has announced its member. It gets this long for that. */
+/**
+ * In a large mesh, the presence lists a new server only once gossip has announced its member. It gets this long for
+ * that.
+ */
 const GOSSIP_MS = 5000;
 
 export class Channel<Message> {
@@ -113,7 +119,9 @@ export class Channel<Message> {
     this.requests.set(number, { ...answers, asked, waiting: new Set(asked), timer, finish });
   }
 
-  /** Tells the others to stop asking this server. Its own requests go on, because handlers make them during a shutdown. */
+  /**
+   * Tells the others to stop asking this server. Its own requests go on, because handlers make them during a shutdown.
+   */
   close(): void {
     if (!this.isOpen) return;
     this.isOpen = false;

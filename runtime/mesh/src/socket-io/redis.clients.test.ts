@@ -98,7 +98,8 @@ class Scenario {
   private async call(server: Server, name: string): Promise<void> {
     const namespace = server.of(name);
     const serving = this.servers.filter((each) => each._nsps.has(name));
-    // The Redis adapter subscribes to a new namespace on another connection than the one on which it counts the servers.
+    // The Redis adapter subscribes to a new namespace on another connection than the one on which it counts the
+    // servers.
     if (this.isRedis) await untilCounted(namespace, serving.length);
     const [kind, value, room] = [this.random.below(10), this.pick(VALUES), this.pick(ROOMS)];
     const operator = this.select(namespace.to([]));

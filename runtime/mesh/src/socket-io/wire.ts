@@ -25,8 +25,8 @@ export class Wire {
 
   /**
    * Encodes a message, and returns the parts to publish.
-   * @param isForClients - Whether binary data, dates, NaN and the like keep their types, so that Socket.IO's parser can encode them as
-   *   it does on the sending instance.
+   * @param isForClients - Whether binary data, dates, NaN and the like keep their types, so that Socket.IO's parser can
+   *   encode them as it does on the sending instance.
    * @throws TypeError or RangeError for a value that JSON cannot express, such as a BigInt or a cycle.
    */
   encode(message: object, isForClients: boolean): readonly Buffer[] {

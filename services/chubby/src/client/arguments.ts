@@ -19,7 +19,9 @@ export function withLimit<T>(
   return options === undefined ? call(undefined) : limited(options, call, known, { late, lock });
 }
 
-/** @throws TypeError unless the contents are a string or a Uint8Array, or ChubbyError `quota` if no file can hold them. */
+/**
+ * @throws TypeError unless the contents are a string or a Uint8Array, or ChubbyError `quota` if no file can hold them.
+ */
 export function base64Of(contents: Uint8Array | string): string {
   if (typeof contents !== "string" && !ArrayBuffer.isView(contents)) {
     throw new TypeError(`the contents are ${shownValue(contents)}, but must be a string or a Uint8Array`);

@@ -1,6 +1,6 @@
 /**
- * Several cells in one name space (Burrows 2006, §2.3): `/ls/eu/config/limits` is the file `/config/limits` of the cell `eu`.
- * `/ls/local/…` is in the first cell.
+ * Several cells in one name space (Burrows 2006, §2.3): `/ls/eu/config/limits` is the file `/config/limits` of the cell
+ * `eu`. `/ls/local/…` is in the first cell.
  */
 
 import type { CallOptions, CloseOptions } from "@quorate/calls";
@@ -64,8 +64,8 @@ export class Cells {
 
   /**
    * Opens a file or directory in the cell that its name gives.
-   * @throws ChubbyError `notFound` if the name is in no known cell, and the errors of {@link Chubby.open}. If the `outcome` is
-   *   `unknown`, the file may have been created.
+   * @throws ChubbyError `notFound` if the name is in no known cell, and the errors of {@link Chubby.open}. If the
+   *   `outcome` is `unknown`, the file may have been created.
    * @example
    * const file = await cells.open("/ls/eu/config/limits");
    */

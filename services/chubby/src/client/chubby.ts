@@ -51,8 +51,8 @@ import { ACQUIRE_OPTIONS, type AcquireOptions, type FileCalls, type FileContents
 export interface ChubbyOptions extends MasterOptions {
   readonly onEvent?: ((event: SessionEvent) => void) | undefined;
   /**
-   * How long a call waits for a master, in milliseconds, unless it has its own `timeoutMs`. It does not limit the wait for
-   * a lock. Default: the grace period of sessions, 45 s.
+   * How long a call waits for a master, in milliseconds, unless it has its own `timeoutMs`. It does not limit the wait
+   * for a lock. Default: the grace period of sessions, 45 s.
    */
   readonly timeoutMs?: number | undefined;
   /** The cell's session settings. Pass them only if the nodes do not use the defaults. */
@@ -69,8 +69,8 @@ export interface OpenFileOptions extends CallOptions {
   readonly rights?: readonly Right[] | undefined;
   readonly interests?: readonly Interest[] | undefined;
   /**
-   * Receives the events that `interests` selects. It also receives `handleInvalid` when the file is deleted or the session
-   * expires. That is the handle's last event, so open the file again to keep watching it.
+   * Receives the events that `interests` selects. It also receives `handleInvalid` when the file is deleted or the
+   * session expires. That is the handle's last event, so open the file again to keep watching it.
    */
   readonly onEvent?: ((event: EventName, path: string) => void) | undefined;
   /**
@@ -204,10 +204,10 @@ export class Chubby {
   }
 
   /**
-   * Reads a file's contents and metadata, or `undefined` if it does not exist. The result may come from the cache, which the
-   * master keeps consistent (Burrows 2006, §2.7).
-   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, `permission` if the ACL forbids reading, or
-   *   `expired` if the session has just ended. It is safe to retry.
+   * Reads a file's contents and metadata, or `undefined` if it does not exist. The result may come from the cache,
+   * which the master keeps consistent (Burrows 2006, §2.7).
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, `permission` if the ACL forbids reading,
+   *   or `expired` if the session has just ended. It is safe to retry.
    * @example
    * const limits = await cell.read("/config/limits");
    */
@@ -235,8 +235,8 @@ export class Chubby {
 
   /**
    * Lists the metadata of the files and directories in a directory.
-   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, `notFound` or `permission`. It is safe to
-   *   retry.
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, `notFound` or `permission`. It is safe
+   *   to retry.
    * @example
    * for (const { path } of await cell.list("/config")) console.log(path);
    */
@@ -248,8 +248,8 @@ export class Chubby {
 
   /**
    * Reports who holds a file's lock, and how many clients wait for it.
-   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, `notFound` or `permission`. It is safe to
-   *   retry.
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, `notFound` or `permission`. It is safe
+   *   to retry.
    * @example
    * const { holders, waiting } = await cell.lockStatus("/locks/backup");
    */
@@ -259,8 +259,8 @@ export class Chubby {
   }
 
   /**
-   * Checks whether the lock that a sequencer names is still held. A server calls this to reject the requests of an earlier
-   * holder (Burrows 2006, §2.4).
+   * Checks whether the lock that a sequencer names is still held. A server calls this to reject the requests of an
+   * earlier holder (Burrows 2006, §2.4).
    * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`. It is safe to retry.
    * @example
    * const isValid = await cell.check("exclusive@17/locks/backup");
@@ -273,8 +273,8 @@ export class Chubby {
 
   /**
    * Opens a file or directory, and creates it if the `create` option says so.
-   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, or `expired` if the session has ended. If its
-   *   `outcome` is `unknown`, the file may have been created.
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, or `expired` if the session has ended.
+   *   If its `outcome` is `unknown`, the file may have been created.
    * @throws ChubbyError `notFound`, `exists` or `permission`. Nothing was changed then.
    * @example
    * const file = await cell.open("/config/jobs", { create: "may" });
@@ -364,12 +364,12 @@ export class Chubby {
   }
 
   /**
-   * Waits for a lock, across outages, failovers and session expiries. The file is created if necessary. The lock belongs
-   * to this client, not to the call: further calls for the same path return the same lock, and releasing it releases it
-   * for all of them.
-   * @throws ChubbyError `busy` if another client still holds the lock after `timeoutMs`, `unreachable` if no master has answered by then,
-   *   or a reason such as `permission` if the cell refuses the lock. The file may have been created. If the failed call has
-   *   obtained the lock, the client releases it.
+   * Waits for a lock, across outages, failovers and session expiries. The file is created if necessary. The lock
+   * belongs to this client, not to the call: further calls for the same path return the same lock, and releasing it
+   * releases it for all of them.
+   * @throws ChubbyError `busy` if another client still holds the lock after `timeoutMs`, `unreachable` if no master has
+   *   answered by then, or a reason such as `permission` if the cell refuses the lock. The file may have been created.
+   *   If the failed call has obtained the lock, the client releases it.
    * @example
    * const lock = await cell.lock("/locks/backup", { lockDelayMs: 10_000 });
    */
@@ -403,8 +403,8 @@ export class Chubby {
    * Writes a file, such as the current leader's address, but only while `lock` is held. So a delayed write cannot
    * overwrite what the lock's next holder has written. Resolves to whether the lock is certainly still held. If it is
    * not, the write may or may not have happened.
-   * @throws ChubbyError if the write fails although the lock is held, or if no master answers. After `unreachable`, the file
-   *   may have been written, or may still be while the lock is held.
+   * @throws ChubbyError if the write fails although the lock is held, or if no master answers. After `unreachable`, the
+   *   file may have been written, or may still be while the lock is held.
    * @example
    * await cell.open("/services/primary", { create: "may" }); // the file must exist
    * await cell.writeAsHolder(lock, "/services/primary", "10.0.0.5:80");
@@ -448,8 +448,9 @@ export class Chubby {
 
   /**
    * Ends the session: its locks are free at once, and waiting calls fail with `closed`. It waits for the changes of
-   * files that are in progress, and then for the master's confirmation, for at most `timeoutMs` in all. An outage does not make
-   * it reject: the client tries for up to 3 s in the background, and the locks are released when the session expires at the latest.
+   * files that are in progress, and then for the master's confirmation, for at most `timeoutMs` in all. An outage does
+   * not make it reject: the client tries for up to 3 s in the background, and the locks are released when the session
+   * expires at the latest.
    * @throws TypeError or RangeError for a wrong option, and nothing else.
    * @example
    * await cell.close();

@@ -44,16 +44,16 @@ export class HeldLock {
 
   /**
    * Whether the lock is certainly held now. Read this right before each action, since the process may have been paused.
-   * It is false while the session is in jeopardy, and true again once the session is safe, because the cell has then kept
-   * the lock for you. If you do not want to carry on, release the lock.
+   * It is false while the session is in jeopardy, and true again once the session is safe, because the cell has then
+   * kept the lock for you. If you do not want to carry on, release the lock.
    */
   get isHeld(): boolean {
     return !this.controller.signal.aborted && this.isCertain();
   }
 
   /**
-   * Aborts once the lock is given up, lost, or no longer certain. If the lock survives a jeopardy, this property holds a
-   * new signal afterwards.
+   * Aborts once the lock is given up, lost, or no longer certain. If the lock survives a jeopardy, this property holds
+   * a new signal afterwards.
    * @example
    * await fetch(url, { headers: { sequencer: lock.sequencer }, signal: lock.signal });
    */
@@ -63,8 +63,8 @@ export class HeldLock {
 
   /**
    * Releases the lock, so that the next waiting client gets it.
-   * @throws ChubbyError `expired` if the session has ended, or `unreachable` if no master answers in time. After a timeout or
-   *   an abort, the client keeps trying in the background, and the lock ends with the session at the latest.
+   * @throws ChubbyError `expired` if the session has ended, or `unreachable` if no master answers in time. After a
+   *   timeout or an abort, the client keeps trying in the background, and the lock ends with the session at the latest.
    * @example
    * await lock.release();
    */
@@ -74,8 +74,9 @@ export class HeldLock {
   }
 
   /**
-   * Releases the lock, and waits for the master's confirmation for at most `timeoutMs`. Unlike {@link release}, it does not
-   * reject if there is none: the client keeps trying in the background, and the lock ends with the session at the latest.
+   * Releases the lock, and waits for the master's confirmation for at most `timeoutMs`. Unlike {@link release}, it does
+   * not reject if there is none: the client keeps trying in the background, and the lock ends with the session at the
+   * latest.
    * @throws TypeError or RangeError for a wrong option, and nothing else.
    * @example
    * await lock.close();

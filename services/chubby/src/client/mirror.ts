@@ -24,8 +24,8 @@ export interface MirrorOptions {
 
 const RETRY_MS = 1000;
 /**
- * Makes a handle's `close` return without waiting for the cell's answer. `close` takes no signal, so waiting for it during
- * an outage would keep the mirror from stopping.
+ * Makes a handle's `close` return without waiting for the cell's answer. `close` takes no signal, so waiting for it
+ * during an outage would keep the mirror from stopping.
  */
 const IN_BACKGROUND = { timeoutMs: 0 };
 
@@ -48,8 +48,8 @@ export class Mirror {
   }
 
   /**
-   * Keeps the mirror current until `signal` aborts, which also cancels any request in progress. It then ends its session with
-   * the source cell, which takes about 3 s if that cell is down.
+   * Keeps the mirror current until `signal` aborts, which also cancels any request in progress. It then ends its
+   * session with the source cell, which takes about 3 s if that cell is down.
    */
   async run(signal: AbortSignal): Promise<void> {
     signal.addEventListener("abort", () => this.wake(), { once: true });

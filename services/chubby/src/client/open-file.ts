@@ -28,16 +28,16 @@ export interface AcquireOptions extends CallOptions {
   /** The mode in which to take the lock. Default `exclusive`. */
   readonly mode?: LockMode | undefined;
   /**
-   * The longest wait for the lock, in milliseconds. The call then rejects as `busy` if another client holds the lock, and
-   * otherwise as `unavailable`. By default there is no limit, even during an outage.
+   * The longest wait for the lock, in milliseconds. The call then rejects as `busy` if another client holds the lock,
+   * and otherwise as `unavailable`. By default there is no limit, even during an outage.
    */
   readonly timeoutMs?: number | undefined;
 }
 
 export interface ChangeOptions extends CallOptions {
   /**
-   * Makes the change a compare-and-swap: it happens only if the file has this generation. That is the content generation
-   * for `write`, and the ACL generation for `setAcl`.
+   * Makes the change a compare-and-swap: it happens only if the file has this generation. That is the content
+   * generation for `write`, and the ACL generation for `setAcl`.
    */
   readonly generation?: number | undefined;
 }
@@ -118,7 +118,10 @@ export class OpenFile {
     this.listener = listener;
   }
 
-  /** Whether the handle can still be used: it is not closed, has not heard `handleInvalid`, and its session has not expired. */
+  /**
+   * Whether the handle can still be used: it is not closed, has not heard `handleInvalid`, and its session has not
+   * expired.
+   */
   get isOpen(): boolean {
     return (this.closing ?? this.closed) === undefined && !this.isInvalid && !this.session.hasExpired;
   }
@@ -130,7 +133,8 @@ export class OpenFile {
 
   /**
    * Reads the file's contents and metadata, perhaps from the cache.
-   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, or `invalidHandle` if the file was deleted.
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, or `invalidHandle` if the file was
+   *   deleted.
    * @example
    * const text = new TextDecoder().decode((await file.read()).contents);
    */
@@ -143,9 +147,10 @@ export class OpenFile {
 
   /**
    * Replaces the contents. Returns the new content generation, a number that increases with each write.
-   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, or `expired` if the session has ended. If its
-   *   `outcome` is `unknown`, the file may have been written, or may still be written later.
-   * @throws ChubbyError `staleGeneration`, `staleSequencer`, `permission`, or `invalidHandle` if the file was deleted. Nothing was changed then.
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, or `expired` if the session has ended.
+   *   If its `outcome` is `unknown`, the file may have been written, or may still be written later.
+   * @throws ChubbyError `staleGeneration`, `staleSequencer`, `permission`, or `invalidHandle` if the file was deleted.
+   *   Nothing was changed then.
    * @example
    * const generation = await file.write("4");
    * await file.write("5", { generation });
@@ -158,8 +163,8 @@ export class OpenFile {
 
   /**
    * Replaces the names of the file's access control lists.
-   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, or `expired` if the session has ended. If its
-   *   `outcome` is `unknown`, the change may have happened, or may still.
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, or `expired` if the session has ended.
+   *   If its `outcome` is `unknown`, the change may have happened, or may still.
    * @throws ChubbyError `staleGeneration`, `permission`, or `invalidHandle` if the file was deleted. Nothing was
    *   changed then.
    * @example
@@ -173,8 +178,8 @@ export class OpenFile {
 
   /**
    * Deletes the file, or the directory if it is empty.
-   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, or `expired` if the session has ended. If its
-   *   `outcome` is `unknown`, the file may have been deleted, or may still be deleted later.
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, or `expired` if the session has ended.
+   *   If its `outcome` is `unknown`, the file may have been deleted, or may still be deleted later.
    * @throws ChubbyError `notEmpty`, `permission`, or `invalidHandle` if the file was deleted. Nothing was changed
    *   then.
    * @example
@@ -187,7 +192,8 @@ export class OpenFile {
   /**
    * Waits for the file's lock. If this handle holds it already, the result is the same lock.
    * @throws ChubbyError `expired` if the session has ended, `permission`, or `invalidHandle` if the file was deleted.
-   * @throws QuorateError `busy` or `unavailable` after `timeoutMs`, or `cancelled`. The client then withdraws the request.
+   * @throws QuorateError `busy` or `unavailable` after `timeoutMs`, or `cancelled`. The client then withdraws the
+   *   request.
    * @example
    * const lock = await file.acquire({ timeoutMs: 5000 });
    */
@@ -200,7 +206,8 @@ export class OpenFile {
   acquireWithin(mode: LockMode, limit: Limit | undefined): Promise<HeldLock> {
     this.waiting++;
     return this.request(limit, async () => {
-      // The master answers a waiting request late. So if the wait has a timeout, first find out whether the lock is busy.
+      // The master answers a waiting request late. So if the wait has a timeout, first find out whether the lock is
+      // busy.
       if (limit?.timeoutMs !== undefined) {
         const lock = await this.takeIfFree(mode, limit);
         if (lock !== undefined) return lock;
@@ -239,8 +246,8 @@ export class OpenFile {
 
   /**
    * Ties later changes through this handle to a lock: they fail with `staleSequencer` once that lock is no longer held.
-   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, or `expired` if the session has ended. If its
-   *   `outcome` is `unknown`, the sequencer may have been set.
+   * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, or `expired` if the session has ended.
+   *   If its `outcome` is `unknown`, the sequencer may have been set.
    * @throws ChubbyError `staleSequencer` if the lock is lost already, or `invalidHandle` if the file was deleted.
    *   Nothing was changed then.
    * @example
@@ -254,8 +261,9 @@ export class OpenFile {
   /**
    * Closes the handle and releases its lock. An ephemeral file is deleted when its last handle is closed.
    *
-   * It waits for changes that are in progress, and for the master's confirmation, for at most `timeoutMs` in all. An outage does
-   * not make it reject: the client keeps trying in the background, and the handle ends with the session at the latest.
+   * It waits for changes that are in progress, and for the master's confirmation, for at most `timeoutMs` in all. An
+   * outage does not make it reject: the client keeps trying in the background, and the handle ends with the session at
+   * the latest.
    * @throws TypeError or RangeError for a wrong option, and nothing else.
    * @example
    * await file.close();
@@ -316,8 +324,8 @@ export class OpenFile {
   }
 
   /**
-   * Stops the use of the held lock while the session is in jeopardy. The handle keeps the lock, because the cell does so
-   * too if the session survives (Burrows 2006, §2.8).
+   * Stops the use of the held lock while the session is in jeopardy. The handle keeps the lock, because the cell does
+   * so too if the session survives (Burrows 2006, §2.8).
    * @internal
    */
   suspendLock(): void {
@@ -425,8 +433,8 @@ export class OpenFile {
   }
 
   /**
-   * Whether this handle has asked for the lock again since it lost `lock`. Releasing `lock` must then do nothing, because a
-   * release applies to the whole handle, and would give up the new lock or the wait for it.
+   * Whether this handle has asked for the lock again since it lost `lock`. Releasing `lock` must then do nothing,
+   * because a release applies to the whole handle, and would give up the new lock or the wait for it.
    */
   private isSuperseded(lock: HeldLock): boolean {
     return this.lock === undefined ? this.waiting > 0 : this.lock !== lock;

@@ -11,7 +11,9 @@ import { Chubby, type ChubbyOptions } from "./chubby.ts";
 import type { SuspendAwareClock } from "./clock.ts";
 import { cutOff, masterOf } from "./master-client.fixture.ts";
 
-/** The cell's leases outlast a test, so that only the client's clock decides when a session is in jeopardy or expires. */
+/**
+ * The cell's leases outlast a test, so that only the client's clock decides when a session is in jeopardy or expires.
+ */
 const settings = { ...SETTINGS, leaseMs: 600_000, holdMs: 100, graceMs: 600_000 };
 
 /** Starts a cell with a client to disturb, and another one. */
@@ -322,7 +324,10 @@ test("a lock leaves no handle behind if the answer to its open is lost for longe
   assert.equal(await other.read("/x"), undefined);
 });
 
-/** Holds back the answer to the client's next call of this name. Resolves, once it has come, to a function that lets it through. */
+/**
+ * Holds back the answer to the client's next call of this name. Resolves, once it has come, to a function that lets it
+ * through.
+ */
 function holdAnswer(t: TestContext, cell: Chubby, held: string): Promise<() => void> {
   const master = masterOf(cell);
   const ask = master.send.bind(master);

@@ -2,8 +2,8 @@
  * Calls of clients over HTTP and WebSocket.
  *
  * - HTTP: a POST to `/chubby/v1/NAME` with a JSON body, for any language.
- * - WebSocket at `/chubby/v1`: requests `[number, name, body]` and answers `[number, status, body]`, in any order. A client needs
- *   one connection for all its calls, and a call costs the master a fraction of an HTTP request.
+ * - WebSocket at `/chubby/v1`: requests `[number, name, body]` and answers `[number, status, body]`, in any order. A
+ *   client needs one connection for all its calls, and a call costs the master a fraction of an HTTP request.
  */
 
 import { messageOf } from "@quorate/kernel";
@@ -47,8 +47,8 @@ export type CallHandler = (body: unknown, caller: Caller, reply: Reply) => void;
 /** Maximum size of a request. It fits the largest file, which has 256 KiB and grows by a third in Base64. */
 const BODY_BYTES = 1 << 19;
 /**
- * The path names the version of the calls. Version 1 may gain calls, optional fields and fields of answers. Any other change needs
- * a new path beside this one, because clients are upgraded later than nodes.
+ * The path names the version of the calls. Version 1 may gain calls, optional fields and fields of answers. Any other
+ * change needs a new path beside this one, because clients are upgraded later than nodes.
  */
 const PATH = "/chubby/v1";
 /** Maximum memory for the unanswered calls of one connection. */

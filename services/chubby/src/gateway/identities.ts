@@ -59,7 +59,8 @@ function namesIn(socket: Socket): readonly string[] {
   if (names.includes('"')) return [];
   const hosts = names.split(", ").flatMap((each) => /^DNS:([\w.-]+)$/.exec(each)?.[1] ?? []);
   if (hosts.length > 0) return hosts;
-  // The certificate is null once the connection is closed, and `CN` is an array if the subject has several common names.
+  // The certificate is null once the connection is closed, and `CN` is an array if the subject has several common
+  // names.
   const certificate = socket.getPeerCertificate() as { readonly subject?: { readonly CN?: unknown } } | null;
   const name = certificate?.subject?.CN;
   // As on a node's other ports, only a DNS name makes a client the operator.

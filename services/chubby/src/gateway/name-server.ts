@@ -103,7 +103,8 @@ function responseTo(query: Packet, cell: Cell | undefined): Buffer {
 /**
  * Draws answers at random until the next one would not fit into `bytes`, and removes them from `answers`. Many clients
  * use only the first address, and a packet may not hold all, so a fixed order would leave some servers without traffic.
- * The response is not marked as truncated, because resolvers would then retry over TCP, which this server does not offer.
+ * The response is not marked as truncated, because resolvers would then retry over TCP, which this server does not
+ * offer.
  */
 function pickAtRandom(answers: Answer[], bytes: number): Answer[] {
   const drawn: Answer[] = [];

@@ -52,7 +52,10 @@ const REQUESTS: readonly Request[] = [
   ["keepAlive", keepAlive],
 ];
 
-/** Sends the requests to a new cell. The answers leave out what varies: the session's name, times and the wording of errors. */
+/**
+ * Sends the requests to a new cell. The answers leave out what varies: the session's name, times and the wording of
+ * errors.
+ */
 async function converse(t: TestContext, requests: readonly (Request | Exchange)[]): Promise<readonly Exchange[]> {
   const endpoint = await startCell(t, { settings: { ...SETTINGS, leaseMs: 600_000 } });
   const post = (name: string, body: string) =>

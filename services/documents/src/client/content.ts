@@ -31,8 +31,8 @@ export interface Editable {
 
 export interface DocumentVersion {
   /**
-   * Time of the version's last edit, in milliseconds since 1970. It also identifies the version, so if another version has had that time,
-   * this is the next free millisecond.
+   * Time of the version's last edit, in milliseconds since 1970. It also identifies the version, so if another version
+   * has had that time, this is the next free millisecond.
    */
   readonly timeMs: number;
   /** The label given to the version. It is empty if the version was kept automatically. */
@@ -64,8 +64,8 @@ const TEXT_OPTIONS: OptionNames<TextOptions> = { signal: true, timeoutMs: true, 
 const APPLY_OPTIONS: OptionNames<ApplyOptions> = { signal: true, timeoutMs: true, schema: true };
 
 /**
- * Reads and changes documents by single requests. A read includes all edits that were acknowledged before it began. It resolves
- * to undefined if there is no such document or version.
+ * Reads and changes documents by single requests. A read includes all edits that were acknowledged before it began. It
+ * resolves to undefined if there is no such document or version.
  *
  * Each call takes `signal` and `timeoutMs`. If the signal aborts, the call rejects with QuorateError `cancelled`.
  */
@@ -86,8 +86,8 @@ export class DocumentContent {
 
   /**
    * Reads the whole document as an update in Yjs's v1 format.
-   * @throws QuorateError `unavailable` if no node answers in time, or `refused` if the token does not allow the document. It is
-   *   safe to retry.
+   * @throws QuorateError `unavailable` if no node answers in time, or `refused` if the token does not allow the
+   *   document. It is safe to retry.
    * @example
    * Y.applyUpdate(doc, await content.read("notes"));
    */
@@ -98,11 +98,11 @@ export class DocumentContent {
   }
 
   /**
-   * Reads the document as an object with a property for each root that has content. An XML fragment becomes ProseMirror's JSON,
-   * a text a string, and bytes Base64.
+   * Reads the document as an object with a property for each root that has content. An XML fragment becomes
+   * ProseMirror's JSON, a text a string, and bytes Base64.
    * @typeParam T - The form that you expect. It is not checked.
-   * @throws QuorateError `unavailable` if no node answers in time, or `refused` if the token does not allow the document. It is
-   *   safe to retry.
+   * @throws QuorateError `unavailable` if no node answers in time, or `refused` if the token does not allow the
+   *   document. It is safe to retry.
    * @example
    * const json = await content.json<{ default: JSONContent }>("notes");
    * if (json) editor.commands.setContent(json.default);
@@ -114,8 +114,8 @@ export class DocumentContent {
 
   /**
    * Reads the document as plain text, with one line for each block.
-   * @throws QuorateError `unavailable` if no node answers in time, or `refused` if the token does not allow the document. It is
-   *   safe to retry.
+   * @throws QuorateError `unavailable` if no node answers in time, or `refused` if the token does not allow the
+   *   document. It is safe to retry.
    * @example
    * const words = (await content.text("notes")).split(/\s+/);
    */
@@ -127,8 +127,8 @@ export class DocumentContent {
 
   /**
    * Lists the document's versions, oldest first.
-   * @throws QuorateError `unavailable` if no node answers in time, or `refused` if the token does not allow the document. It is
-   *   safe to retry.
+   * @throws QuorateError `unavailable` if no node answers in time, or `refused` if the token does not allow the
+   *   document. It is safe to retry.
    * @example
    * const [first] = await content.versions("notes");
    * const then = await content.text("notes", { version: first.timeMs });
@@ -139,13 +139,13 @@ export class DocumentContent {
   }
 
   /**
-   * Merges a Yjs update of at most 100 MiB, and creates the document unless it was deleted. Resolves when a majority of the nodes has
-   * stored it.
+   * Merges a Yjs update of at most 100 MiB, and creates the document unless it was deleted. Resolves when a majority of
+   * the nodes has stored it.
    * @returns `isWaiting` if parts of it are not shown until earlier edits arrive, on which they depend.
-   * @throws QuorateError `unavailable` if no node stores it in time. If its `outcome` is `unknown`, the update may have been
-   *   stored, or may still be stored later. It is safe to retry, because an update has no effect the second time.
-   * @throws QuorateError `refused` if the token does not allow writing, the document was deleted, or the update is invalid or
-   *   exceeds a limit.
+   * @throws QuorateError `unavailable` if no node stores it in time. If its `outcome` is `unknown`, the update may have
+   *   been stored, or may still be stored later. It is safe to retry, because an update has no effect the second time.
+   * @throws QuorateError `refused` if the token does not allow writing, the document was deleted, or the update is
+   *   invalid or exceeds a limit.
    * @example
    * await content.apply("notes", Y.encodeStateAsUpdate(doc));
    */
@@ -156,12 +156,13 @@ export class DocumentContent {
   }
 
   /**
-   * Gives the document this content, which has the form that {@link json} returns, and creates the document, even if it was deleted.
-   * Only the difference is applied, so open editors keep their cursors. Roots that `content` lacks are emptied.
-   * To change what you have read, use {@link edit}, because `write` would remove what others have typed since.
-   * @throws QuorateError `unavailable` if no node stores it in time. If its `outcome` is `unknown`, the difference may have
-   *   been stored, or may still be stored later, so read the document before you write again.
-   * @throws QuorateError `refused` if the token does not allow writing, or the content has another form or exceeds a limit.
+   * Gives the document this content, which has the form that {@link json} returns, and creates the document, even if it
+   * was deleted. Only the difference is applied, so open editors keep their cursors. Roots that `content` lacks are
+   * emptied. To change what you have read, use {@link edit}, because `write` would remove what others have typed since.
+   * @throws QuorateError `unavailable` if no node stores it in time. If its `outcome` is `unknown`, the difference may
+   *   have been stored, or may still be stored later, so read the document before you write again.
+   * @throws QuorateError `refused` if the token does not allow writing, or the content has another form or exceeds a
+   *   limit.
    * @example
    * await content.write("menu", { title: "Lunch", dishes: ["Soup"] });
    */
@@ -174,12 +175,14 @@ export class DocumentContent {
   }
 
   /**
-   * Reads the document as {@link json} does, passes that to `change`, and applies the difference to what `change` returns.
-   * The difference merges like the edit of a browser that was offline since the read, so what others have typed meanwhile
-   * stays. `timeoutMs` limits the read and the write separately, and does not limit `change`.
+   * Reads the document as {@link json} does, passes that to `change`, and applies the difference to what `change`
+   * returns. The difference merges like the edit of a browser that was offline since the read, so what others have
+   * typed meanwhile stays. `timeoutMs` limits the read and the write separately, and does not limit `change`.
    * @typeParam T - The form that you expect. It is not checked.
-   * @param change - It is called once, with `{}` if there is no such document. It may modify its argument and return it.
-   * @throws QuorateError like {@link write}, and `refused` if the document was deleted. If `change` throws, nothing is written, and its error reaches you unchanged.
+   * @param change - It is called once, with `{}` if there is no such document. It may modify its argument and return
+   *   it.
+   * @throws QuorateError like {@link write}, and `refused` if the document was deleted. If `change` throws, nothing is
+   *   written, and its error reaches you unchanged.
    * @example
    * await content.edit("notes", (json) => ({ ...json, title: "Menu" }));
    */

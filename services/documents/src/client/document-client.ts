@@ -55,7 +55,8 @@ export class DocumentClient extends DocumentContent {
   }
 
   /**
-   * Waits for the running calls, and then stops those that are left. They and later calls reject with QuorateError `closed`.
+   * Waits for the running calls, and then stops those that are left. They and later calls reject with QuorateError
+   * `closed`.
    * @param options - `timeoutMs` is 10 s by default.
    * @throws TypeError or RangeError for an invalid option
    * @example

@@ -169,8 +169,8 @@ export class NodeLink {
 }
 
 /**
- * Returns the WebSocket of the `ws` package in Node, and otherwise the runtime's own. Node has had one since version 22, but it
- * cannot be terminated, so a silent server would keep the process alive for ever.
+ * Returns the WebSocket of the `ws` package in Node, and otherwise the runtime's own. Node has had one since version
+ * 22, but it cannot be terminated, so a silent server would keep the process alive for ever.
  */
 async function socketClass(): Promise<SocketClass> {
   // The cast is safe, because a built-in WebSocket has everything in `Socket`.

@@ -54,7 +54,9 @@ export interface SharedDocumentOptions {
   readonly onStateless?: ((payload: string) => void) | undefined;
   /** The WebSocket class to use. Default: the one from the `ws` package in Node, and elsewhere the runtime's own. */
   readonly WebSocket?: SocketClass | undefined;
-  /** Receives each new {@link SharedDocument.problem}, and the errors that your listeners throw. Default: the console. */
+  /**
+   * Receives each new {@link SharedDocument.problem}, and the errors that your listeners throw. Default: the console.
+   */
   readonly logger?: Log | undefined;
 }
 
@@ -363,8 +365,8 @@ export class SharedDocument {
       this.sync.onSync(type, payload, this);
     } catch (err) {
       if (type === SYNC.step1) throw err;
-      // `apply` throws both for a bad update and when one of the application's observers throws. A second try tells them
-      // apart: a bad update fails again, while one that was merged changes nothing, and so calls no observer.
+      // `apply` throws both for a bad update and when one of the application's observers throws. A second try tells
+      // them apart: a bad update fails again, while one that was merged changes nothing, and so calls no observer.
       this.sync.onSync(type, payload, this);
       this.logger.error({ err }, "an observer of the document has thrown an error");
     }

@@ -1,4 +1,6 @@
-/** The operator's commands for documents: list, keep, restore and remove versions, replace, delete, and revoke access. */
+/**
+ * The operator's commands for documents: list, keep, restore and remove versions, replace, delete, and revoke access.
+ */
 
 import { ValueLost } from "@quorate/consensus";
 import { type Doc, DocumentError } from "@quorate/crdt/document";
@@ -34,7 +36,9 @@ export type Answer<T> =
   | { readonly type: "unavailable" }
   /** The outcome is unknown: the change may have happened, or may still happen. */
   | { readonly type: "unknown" }
-  /** The document has changed, but the application has not stored that yet. The `change` hook is retried until it has. */
+  /**
+   * The document has changed, but the application has not stored that yet. The `change` hook is retried until it has.
+   */
   | { readonly type: "undelivered"; readonly reason: string };
 
 type Reply = (answer: Answer<undefined>) => void;
@@ -54,7 +58,10 @@ export interface AdministrationOptions {
   readonly randomId: () => number;
   /** The context for the `load` and `change` hooks, as JSON. */
   readonly context?: string | undefined;
-  /** Tells whether a caller with its own timeout still waits. It replaces the default limit of the wait for the `change` hook. */
+  /**
+   * Tells whether a caller with its own timeout still waits. It replaces the default limit of the wait for the `change`
+   * hook.
+   */
   readonly isWaiting?: (() => boolean) | undefined;
 }
 
@@ -70,8 +77,8 @@ export class Administration {
   }
 
   /**
-   * Returns the same commands for a caller who may give up. `mayWrite` is asked right before each write, because a command may
-   * first have to wait for the `load` hook.
+   * Returns the same commands for a caller who may give up. `mayWrite` is asked right before each write, because a
+   * command may first have to wait for the `load` hook.
    * @param context - What the hooks get as their context.
    * @param isWaiting - See {@link AdministrationOptions.isWaiting}.
    * @throws TypeError if the context is not a JSON value, or is too long.
@@ -159,7 +166,10 @@ export class Administration {
     this.replaceBy(name, wanted, reply);
   }
 
-  /** Deletes a document, and waits until the `change` hook has stored that. A name that was never used is refused, unless `mayBeMissing` is set. */
+  /**
+   * Deletes a document, and waits until the `change` hook has stored that. A name that was never used is refused,
+   * unless `mayBeMissing` is set.
+   */
   delete(name: string, { mayBeMissing = false }: { mayBeMissing?: boolean } = {}): Promise<Answer<undefined>> {
     return new Promise((resolve) => this.beginDelete(name, resolve, mayBeMissing));
   }
@@ -263,7 +273,10 @@ export class Administration {
     feed.whenDelivered(name, onEnd, isWaiting);
   }
 
-  /** Adds the context to a command if there is a `change` hook. That runs on the leader, which has only the log to go by. */
+  /**
+   * Adds the context to a command if there is a `change` hook. That runs on the leader, which has only the log to go
+   * by.
+   */
   private withContext(command: AwaitedCommand): DocumentCommand {
     return this.options.feed.hasHook ? { type: "awaited", command, context: this.options.context } : command;
   }

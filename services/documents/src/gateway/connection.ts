@@ -307,8 +307,8 @@ export class Connection {
     const isLate = this.forget(address);
     const known = this.sessions.get(address);
     if (known !== undefined) {
-      // The client was authenticated again. Keep its session, because a new session would miss the edits that are queued
-      // for the next broadcast.
+      // The client was authenticated again. Keep its session, because a new session would miss the edits that are
+      // queued for the next broadcast.
       this.tokens.set(known, token);
       return known.resume(permission);
     }
@@ -351,7 +351,10 @@ export class Connection {
     socket.send([authMessage(AUTH.denied, reason)], addressOf(address));
   }
 
-  /** Tells a client that its document was deleted. It first gets the `erasure`, which removes all that we have had from its replica. */
+  /**
+   * Tells a client that its document was deleted. It first gets the `erasure`, which removes all that we have had from
+   * its replica.
+   */
   private refuseDeleted(address: string, erasure: Uint8Array): void {
     this.options.socket.send([syncMessage(SYNC.update, erasure)], prefixOf(address));
     this.refuse(address, DELETED, CLOSE.deleted);

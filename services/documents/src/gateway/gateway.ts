@@ -39,7 +39,10 @@ export interface GatewayOptions
 }
 
 const TICK_MS = 5000;
-/** Clients are disconnected after this many consecutive ticks without a leader, or without the database. A normal election takes less time. */
+/**
+ * Clients are disconnected after this many consecutive ticks without a leader, or without the database. A normal
+ * election takes less time.
+ */
 const LEADERLESS_TICKS = 2;
 /** After this long without an edit, a document is written to disk. It is also closed, unless a client has it open. */
 const IDLE_MS = 30_000;

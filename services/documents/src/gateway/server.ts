@@ -188,8 +188,8 @@ export class DocumentServer {
   }
 
   /**
-   * Shuts down gracefully, within `graceMs`. It acknowledges the edits in progress, disconnects the clients so that they
-   * move to other nodes, and waits until the `change` hook has received all changes.
+   * Shuts down gracefully, within `graceMs`. It acknowledges the edits in progress, disconnects the clients so that
+   * they move to other nodes, and waits until the `change` hook has received all changes.
    */
   async close(graceMs: number): Promise<void> {
     this.isClosing = true;

@@ -1,9 +1,11 @@
 /**
- * Keeps a process from starting on a log with other `load` and `change` hooks than the application has. A script without `load` would
- * take a document that was never imported for an empty one, and a script without `change` would not wait for its exports.
+ * Keeps a process from starting on a log with other `load` and `change` hooks than the application has. A script
+ * without `load` would take a document that was never imported for an empty one, and a script without `change` would
+ * not wait for its exports.
  *
- * A log comes with a list of the allowed combinations of these hooks, and the first process puts its own combination there. After that
- * only the operator changes the list, because we cannot tell a new release from a script with the wrong options.
+ * A log comes with a list of the allowed combinations of these hooks, and the first process puts its own combination
+ * there. After that only the operator changes the list, because we cannot tell a new release from a script with the
+ * wrong options.
  */
 
 import { existsSync, readFileSync } from "node:fs";

@@ -13,7 +13,9 @@ import { rowOf } from "../storage/rows.ts";
 import { ChangeFeed, type ChangeFeedOptions } from "./change-feed.ts";
 import { HookCalls } from "./hook-calls.ts";
 
-/** Returns a feed with a backlog of the documents "0" to "99". Its hook takes 100 ms, or hangs for the `hanging` ones. */
+/**
+ * Returns a feed with a backlog of the documents "0" to "99". Its hook takes 100 ms, or hangs for the `hanging` ones.
+ */
 function start(t: TestContext, changeCalls = 2, hanging: readonly string[] = []) {
   t.mock.timers.enable({ apis: ["setTimeout", "setInterval", "Date"] });
   const [documents, clock] = [new DocumentStore(), { ...systemClock, now: () => Date.now() }];

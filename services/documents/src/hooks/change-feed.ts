@@ -158,7 +158,10 @@ export class ChangeFeed {
     this.wait(delivery, this.delayOf(delivery));
   }
 
-  /** Delivers the change of an `awaited` command ahead of the backlog, without a pause for further edits or after a failure. */
+  /**
+   * Delivers the change of an `awaited` command ahead of the backlog, without a pause for further edits or after a
+   * failure.
+   */
   onAwaited(name: string): void {
     const delivery = this.deliveries.get(name);
     if (delivery === undefined) return this.onChange(name);
@@ -174,9 +177,10 @@ export class ChangeFeed {
   }
 
   /**
-   * Waits, on any node, until the hook has confirmed the `awaited` commands that a document has had so far. Replies with
-   * undefined then, or with the reason why it has stopped waiting. The change is still delivered in that case.
-   * @param isWaiting - Tells whether a caller with its own timeout still waits. Without it, the wait ends after twice `hookMs`.
+   * Waits, on any node, until the hook has confirmed the `awaited` commands that a document has had so far. Replies
+   * with undefined then, or with the reason why it has stopped waiting. The change is still delivered in that case.
+   * @param isWaiting - Tells whether a caller with its own timeout still waits. Without it, the wait ends after twice
+   *   `hookMs`.
    */
   whenDelivered(name: string, reply: (failure: string | undefined) => void, isWaiting?: () => boolean): void {
     const { documents, clock, hookMs } = this.options;
@@ -193,7 +197,8 @@ export class ChangeFeed {
         reply(failure);
       };
       const waiter = { version, end };
-      // Only the leader learns of a failure, so the wait needs a limit. It allows for an earlier call that is still running.
+      // Only the leader learns of a failure, so the wait needs a limit. It allows for an earlier call that is still
+      // running.
       const cancelLimit = isWaiting
         ? undefined
         : clock.after(2 * hookMs, () => end(`the hook has not confirmed it within ${2 * hookMs} ms`));
@@ -218,13 +223,15 @@ export class ChangeFeed {
   }
 
   /**
-   * Writes a receipt that confirms nothing, so that the leader sees an entry of the document and fetches it. With a log in a database, a
-   * leader that took over after the awaited command would otherwise find the document only when its turn in the backlog comes.
+   * Writes a receipt that confirms nothing, so that the leader sees an entry of the document and fetches it. With a log
+   * in a database, a leader that took over after the awaited command would otherwise find the document only when its
+   * turn in the backlog comes.
    */
   private remind(name: string, waiter: Waiter): void {
     if (this.isLeading && this.deliveries.has(name)) return;
     this.log.execute({ type: "delivered", receipts: [{ name, version: 0 }] }, ({ type }) => {
-      // No receipt will come if this node has skipped it by reading a snapshot, or if a database failover has lost the command.
+      // No receipt will come if this node has skipped it by reading a snapshot, or if a database failover has lost the
+      // command.
       if (type === "done" && this.options.documents.changes.awaited(name) === undefined)
         waiter.end("this node had to read the document again, and may have missed the confirmation");
     });

@@ -1,4 +1,7 @@
-/** Checks the hooks that an application passes, because a misspelled `authenticate` would open all documents to every client. */
+/**
+ * Checks the hooks that an application passes, because a misspelled `authenticate` would open all documents to every
+ * client.
+ */
 
 import { checkFunction, type OptionNames } from "@quorate/kernel";
 

@@ -27,9 +27,9 @@ export interface Grant<Context = unknown> {
   readonly user: string;
   readonly access: "read" | "write";
   /**
-   * Data for the other hooks, such as the user's tenant or API token: a JSON value of at most 8,192 characters. It never
-   * appears in logs, the status page or versions. With a `change` hook it is written to the replicated log, and so can
-   * be in a backup.
+   * Data for the other hooks, such as the user's tenant or API token: a JSON value of at most 8,192 characters. It
+   * never appears in logs, the status page or versions. With a `change` hook it is written to the replicated log, and
+   * so can be in a backup.
    */
   readonly context?: Context | undefined;
   /**
@@ -52,8 +52,8 @@ export interface DocumentChange<Context = unknown> extends ReadableContent {
   /** The users that have edited since the last change that the hook has confirmed. */
   readonly users: readonly string[];
   /**
-   * The context that `authenticate` returned for the last user in `users` who has a context, or that of a later `replace`,
-   * `delete` or `restore`. It is absent if nobody has one.
+   * The context that `authenticate` returned for the last user in `users` who has a context, or that of a later
+   * `replace`, `delete` or `restore`. It is absent if nobody has one.
    */
   readonly context?: Context | undefined;
   /**
@@ -101,8 +101,8 @@ export interface Hooks<Context = unknown> {
   readonly authenticate?: ((request: AuthenticateRequest) => Awaitable<Grant<Context> | null | undefined>) | undefined;
   /**
    * Returns a document's content as a Yjs update or as JSON, or nothing for an empty document. It is called when the
-   * log does not have the document, and clients wait for it. Several nodes may call the hook for one document, but only one
-   * result is applied.
+   * log does not have the document, and clients wait for it. Several nodes may call the hook for one document, but only
+   * one result is applied.
    * @example
    * load: ({ document }) => (document.startsWith("letters/") ? template : undefined)
    */
@@ -110,8 +110,8 @@ export interface Hooks<Context = unknown> {
     | ((request: LoadRequest<Context>) => Awaitable<Uint8Array | Readonly<Record<string, Json>> | null | undefined>)
     | undefined;
   /**
-   * Called on the leader when a document has not changed for `--documents-change-ms`, or has kept changing for five times
-   * as long. Each change is delivered at least once.
+   * Called on the leader when a document has not changed for `--documents-change-ms`, or has kept changing for five
+   * times as long. Each change is delivered at least once.
    * @example
    * change: ({ document, users }) => console.log(`${users.join(", ")} edited ${document}`)
    */

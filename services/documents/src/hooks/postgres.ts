@@ -1,6 +1,6 @@
 /**
- * Hooks that import documents from the application's own PostgreSQL table and export them there, in the same format as Hocuspocus's database
- * extension.
+ * Hooks that import documents from the application's own PostgreSQL table and export them there, in the same format as
+ * Hocuspocus's database extension.
  */
 
 import { includes } from "@quorate/crdt/document";
@@ -45,9 +45,9 @@ const ATTEMPTS = 10;
 const REMEMBERED = 10_000;
 
 /**
- * The hooks `load` and `change` for a table of documents. A change overwrites its row, unless that has a later state, so a late
- * or repeated call loses nothing. Other columns stay as they are. A deleted document keeps its row, without content,
- * but gets no new row.
+ * The hooks `load` and `change` for a table of documents. A change overwrites its row, unless that has a later state,
+ * so a late or repeated call loses nothing. Other columns stay as they are. A deleted document keeps its row, without
+ * content, but gets no new row.
  *
  * @throws the driver's error, when a hook is called. A failed `change` may have written its row, and the node calls it
  *   again.
@@ -77,7 +77,8 @@ export function postgresHooks(
     ON CONFLICT (${name}) DO NOTHING RETURNING xmin::text`;
   const replace = `UPDATE ${table} SET (${written.join()}) = ROW(${places})
     WHERE ${name} = $1 AND xmin::text = $${written.length + 2} RETURNING xmin::text`;
-  // When PostgreSQL restarts, the connections that these hooks have left idle report errors. Without a listener, those end the process.
+  // When PostgreSQL restarts, the connections that these hooks have left idle report errors. Without a listener, those
+  // end the process.
   if (database.listenerCount?.("error") === 0) database.on?.("error", () => {});
   /**
    * For each document, the version that we last wrote to its row, and the row's `xmin` after that write. If the `xmin`
@@ -96,7 +97,8 @@ export function postgresHooks(
       for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
         const last = writes.get(document);
         const row = await rowOf(document, last !== undefined && last.version < version ? last.xmin : undefined);
-        // The application may have deleted the row already, for example through ON DELETE CASCADE. It must not come back.
+        // The application may have deleted the row already, for example through ON DELETE CASCADE. It must not come
+        // back.
         if (row === undefined && isDeleted) return;
         const whole = row?.data ? latestOf(update, row.data) : update;
         const content = withContent({ update: whole });
@@ -131,8 +133,8 @@ interface Row {
 }
 
 /**
- * Returns what a row must hold. All states of a document come from one log, so a later one includes each earlier one. A row that neither
- * includes the update nor is included in it is no state of this document, and is overwritten too.
+ * Returns what a row must hold. All states of a document come from one log, so a later one includes each earlier one. A
+ * row that neither includes the update nor is included in it is no state of this document, and is overwritten too.
  * @throws DocumentError if the row is not a valid update.
  */
 function latestOf(update: Uint8Array, row: Uint8Array): Uint8Array {

@@ -1,8 +1,9 @@
 /**
- * The documents that an instance _follows_: it has fetched them from the table into its store, and applies each further entry to them.
- * The table may hold far more than fits into memory, so an instance follows only what is in use.
+ * The documents that an instance _follows_: it has fetched them from the table into its store, and applies each further
+ * entry to them. The table may hold far more than fits into memory, so an instance follows only what is in use.
  *
- * The leader also follows every document that changes anywhere, because it calls the `change` hook and writes the snapshots.
+ * The leader also follows every document that changes anywhere, because it calls the `change` hook and writes the
+ * snapshots.
  */
 
 import type { Clock } from "@quorate/service";
@@ -73,7 +74,10 @@ export class FollowedDocuments {
   /** The documents to fetch, oldest first. */
   readonly wanted: Set<string> = new Set();
   readonly separate: SeparateFetches = new SeparateFetches();
-  /** The sizes of the documents that were neither open nor changed since they were fetched, such as those of the backlog, and their sum. */
+  /**
+   * The sizes of the documents that were neither open nor changed since they were fetched, such as those of the
+   * backlog, and their sum.
+   */
   private readonly untouched = new Map<string, number>();
   private untouchedBytes = 0;
   private readonly all = new Map<string, Followed>();
@@ -83,7 +87,10 @@ export class FollowedDocuments {
     this.options = { limits: LIMITS, ...options };
   }
 
-  /** Whether the leader may fetch more of the backlog. Documents that are in use do not count, because they may stay for ever. */
+  /**
+   * Whether the leader may fetch more of the backlog. Documents that are in use do not count, because they may stay for
+   * ever.
+   */
   get hasRoomForBacklog(): boolean {
     return this.untouched.size < BACKLOG_DOCUMENTS || this.untouchedBytes <= this.options.limits.memoryLimitBytes;
   }
@@ -96,12 +103,18 @@ export class FollowedDocuments {
     return followed !== undefined;
   }
 
-  /** Marks a document to be fetched in a separate call, so that a large or unreadable one cannot delay the edits of all others. */
+  /**
+   * Marks a document to be fetched in a separate call, so that a large or unreadable one cannot delay the edits of all
+   * others.
+   */
   fetchSeparately(name: string): void {
     if (this.wanted.delete(name)) this.separate.add(name);
   }
 
-  /** Begins to follow a document. Returns false instead if its snapshot or an entry is damaged, or too new for this release. */
+  /**
+   * Begins to follow a document. Returns false instead if its snapshot or an entry is damaged, or too new for this
+   * release.
+   */
   add(name: string, { state, entries }: FetchedDocument): boolean {
     const { documents, clock } = this.options;
     this.wanted.delete(name);
@@ -127,13 +140,15 @@ export class FollowedDocuments {
 
   /**
    * Applies an entry and returns its result, if its document is followed.
-   * @throws Error if this release does not know the command. Skipping it would give this instance another document than the others have.
+   * @throws Error if this release does not know the command. Skipping it would give this instance another document than
+   *   the others have.
    */
   apply({ name, command, timeMs }: Entry): DocumentResult | undefined {
     const [{ documents }, followed] = [this.options, this.all.get(name)];
     if (followed === undefined) return undefined;
     if (!isKnown(command)) throw new Error(unreadable(name));
-    // Count each document's changes separately. Their numbers would otherwise depend on what else this instance follows.
+    // Count each document's changes separately. Their numbers would otherwise depend on what else this instance
+    // follows.
     documents.changes.version = followed.lastChange;
     const result = documents.apply(command, { timeMs });
     if (followed.lastChange !== documents.changes.version) this.touch(name);
@@ -144,8 +159,9 @@ export class FollowedDocuments {
   }
 
   /**
-   * Returns some of the snapshots that are due. While people type, a snapshot costs no more than the entries that it replaces. A deleted
-   * document gets one at once, so that its content leaves the table. A snapshot that is large or has failed before comes alone.
+   * Returns some of the snapshots that are due. While people type, a snapshot costs no more than the entries that it
+   * replaces. A deleted document gets one at once, so that its content leaves the table. A snapshot that is large or
+   * has failed before comes alone.
    * @param nowMs - The database's time.
    */
   dueSnapshots(nowMs: number): readonly DueSnapshot[] {

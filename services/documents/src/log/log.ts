@@ -1,6 +1,6 @@
 /**
- * The one log that orders all commands for documents. It is a cluster's log (cluster-log.ts) or a table in PostgreSQL (table-log.ts).
- * Either feeds the same `DocumentStore`, which decides what each command does.
+ * The one log that orders all commands for documents. It is a cluster's log (cluster-log.ts) or a table in PostgreSQL
+ * (table-log.ts). Either feeds the same `DocumentStore`, which decides what each command does.
  */
 
 import type { Outcome, Quota, Reply } from "@quorate/service";
@@ -35,9 +35,9 @@ export interface DocumentLog {
   readonly unreachable: string;
   start(listener: LogListener): void;
   /**
-   * Makes a linearizable read. It replies with true once the store has all revocations, and all commands for the named document, that
-   * were stored before the call. It replies with false if the log cannot be reached. Call it again after any wait, because the store
-   * may have forgotten a document that no client has open.
+   * Makes a linearizable read. It replies with true once the store has all revocations, and all commands for the named
+   * document, that were stored before the call. It replies with false if the log cannot be reached. Call it again after
+   * any wait, because the store may have forgotten a document that no client has open.
    */
   catchUp(name: string | undefined, reply: (isCurrent: boolean) => void): void;
   /** Executes a command at most once. Later commands may overtake it until it has an outcome. */

@@ -27,12 +27,17 @@ interface UnseenJson extends Pick<UnseenState, "era" | "position" | "timeMs" | "
   readonly backlog: readonly string[] | null;
 }
 
-/** The timeout of an exchange. Editors reconnect by themselves after 30 s of silence, so a longer one would be useless. */
+/**
+ * The timeout of an exchange. Editors reconnect by themselves after 30 s of silence, so a longer one would be useless.
+ */
 export const EXCHANGE_MS = 20_000;
 /** The timeout for saving snapshots and for fetching a large document. */
 const TRANSFER_MS = 60_000;
 
-/** @throws QuorateError `unavailable`, whose `outcome` says whether a write may have been committed, `refused` or `closed`. */
+/**
+ * @throws QuorateError `unavailable`, whose `outcome` says whether a write may have been committed, `refused` or
+ *   `closed`.
+ */
 export async function exchangeWith(database: Database, request: TableRequest): Promise<TableAnswer> {
   const { write, fetch, backlogAfter } = request;
   const json = {
@@ -64,8 +69,8 @@ export async function fetchFrom(database: Database, { era, name }: FetchRequest)
 }
 
 /**
- * Returns the allowed combinations of hooks (allowed-hooks.ts). If there are none yet, `hooks` becomes the only one. The request is
- * retried like a read, because repeating it changes nothing.
+ * Returns the allowed combinations of hooks (allowed-hooks.ts). If there are none yet, `hooks` becomes the only one.
+ * The request is retried like a read, because repeating it changes nothing.
  * @throws as {@link exchangeWith} does.
  */
 export async function allowedHooksIn(database: Database, hooks: string): Promise<readonly string[]> {
@@ -73,7 +78,9 @@ export async function allowedHooksIn(database: Database, hooks: string): Promise
   return JSON.parse((await call(database, { hooks }, { effect: "none" }))!) as string[];
 }
 
-/** Sends a request only once, so that it gets all of the time, and the other documents have their turns before a retry. */
+/**
+ * Sends a request only once, so that it gets all of the time, and the other documents have their turns before a retry.
+ */
 function transfer(database: Database, request: object): Promise<string | undefined> {
   const retries = new AbortController();
   const onSend = (): void => retries.abort();

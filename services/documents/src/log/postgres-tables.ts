@@ -1,6 +1,6 @@
 /**
- * The documents' tables in PostgreSQL, and the functions that implement table.ts. They order and store bytes, and know nothing about
- * documents. The comments are part of the SQL, because teams read it in their migrations.
+ * The documents' tables in PostgreSQL, and the functions that implement table.ts. They order and store bytes, and know
+ * nothing about documents. The comments are part of the SQL, because teams read it in their migrations.
  */
 
 import { callChecks, FUNCTION_SETTINGS, statementsIn, type Tables } from "@quorate/postgres";
@@ -231,8 +231,9 @@ const FUNCTIONS = [
 export const DOCUMENT_TABLES: Tables = {
   part: "documents",
   schema: SCHEMA,
-  // The version also covers commands, snapshots and the messages between instances. Instances of versions N - 1 and N share the tables, and
-  // must apply the log alike. So never change a command, and add a format in two steps: version N reads it, and only N + 1 writes it.
+  // The version also covers commands, snapshots and the messages between instances. Instances of versions N - 1 and N
+  // share the tables, and must apply the log alike. So never change a command, and add a format in two steps: version N
+  // reads it, and only N + 1 writes it.
   version: 1,
   statements: [...TABLES, ...FUNCTIONS],
 };

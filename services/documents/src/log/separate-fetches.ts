@@ -1,6 +1,6 @@
 /**
- * The documents that are fetched one by one beside the exchanges, because they are large or an exchange with them has failed. The log
- * goes on while such a document travels, so the entries that arrive for it meanwhile are kept here.
+ * The documents that are fetched one by one beside the exchanges, because they are large or an exchange with them has
+ * failed. The log goes on while such a document travels, so the entries that arrive for it meanwhile are kept here.
  */
 
 import { retryMs } from "../hooks/hook-calls.ts";
@@ -28,7 +28,9 @@ export class SeparateFetches {
     this.queue.set(name, { failures: 0, dueMs: -Infinity });
   }
 
-  /** Moves a queued document ahead of the backlog, because a caller on another instance may be waiting for its export. */
+  /**
+   * Moves a queued document ahead of the backlog, because a caller on another instance may be waiting for its export.
+   */
   prioritize(name: string, nowMs: number): void {
     const isDue = (this.queue.get(name)?.dueMs ?? Infinity) <= nowMs;
     if (isDue && name !== this.current?.name) this.prioritized.add(name);
@@ -66,7 +68,10 @@ export class SeparateFetches {
     this.queue.set(name, { failures, dueMs: nowMs + retryMs(failures) });
   }
 
-  /** Returns the document that has arrived, as it is at the instance's position. It stays here while it is ahead of that position. */
+  /**
+   * Returns the document that has arrived, as it is at the instance's position. It stays here while it is ahead of that
+   * position.
+   */
   take(position: number): (FetchedDocument & { readonly name: string }) | undefined {
     if (this.current?.answer === undefined || this.current.answer.position > position) return undefined;
     const { name, entries, answer } = this.current;

@@ -1,9 +1,11 @@
 /**
- * The commands of one write to the table. Each entry must concern a single document, and its result must depend on that document alone,
- * because an instance may follow no other. So a command for several documents is split, and its result is put together again.
+ * The commands of one write to the table. Each entry must concern a single document, and its result must depend on that
+ * document alone, because an instance may follow no other. So a command for several documents is split, and its result
+ * is put together again.
  *
- * Revocations would break that rule, since they concern all documents. So the edits of revoked authors are refused here, before they
- * reach the log, and the database refuses the whole write if it knows of a later revocation that may concern them.
+ * Revocations would break that rule, since they concern all documents. So the edits of revoked authors are refused
+ * here, before they reach the log, and the database refuses the whole write if it knows of a later revocation that may
+ * concern them.
  */
 
 import { encode } from "@quorate/kernel";

@@ -22,7 +22,9 @@ function editOf(name: string, text = "short"): DocumentCommand {
   return { type: "edit", name, schema: 0, isFirst: true, update: rowOf({ text })! };
 }
 
-/** Starts an instance, which takes over after 6 s from a leader that has written these documents and was then killed. */
+/**
+ * Starts an instance, which takes over after 6 s from a leader that has written these documents and was then killed.
+ */
 function start(t: TestContext, written: readonly string[] = [], text?: string) {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const [table, documents, open] = [new MemoryTable(() => {}), new DocumentStore(), new Set<string>()];

@@ -1,13 +1,14 @@
 /**
- * The log of instances that share a table in place of a cluster. The database gives each command a position, and every instance applies
- * the commands in that order, as the members of a cluster do. An instance learns the result of its own command by applying it too, so
- * it never acknowledges or shows anything that has not been committed.
+ * The log of instances that share a table in place of a cluster. The database gives each command a position, and every
+ * instance applies the commands in that order, as the members of a cluster do. An instance learns the result of its own
+ * command by applying it too, so it never acknowledges or shows anything that has not been committed.
  *
- * An instance makes one exchange (table.ts) at a time, which carries all that has come up during the last one. If the database may have
- * lost commits, or has deleted entries that the instance has not read, the instance _starts over_: it forgets all documents and
- * disconnects its editors. They reconnect, and send whatever the table lacks.
+ * An instance makes one exchange (table.ts) at a time, which carries all that has come up during the last one. If the
+ * database may have lost commits, or has deleted entries that the instance has not read, the instance _starts over_: it
+ * forgets all documents and disconnects its editors. They reconnect, and send whatever the table lacks.
  *
- * One instance is the leader, which calls the `change` hook and writes snapshots. No guarantee depends on there being only one.
+ * One instance is the leader, which calls the `change` hook and writes snapshots. No guarantee depends on there being
+ * only one.
  */
 
 import { type Outcome, Quota, type Reply } from "@quorate/service";
@@ -46,12 +47,17 @@ interface Read {
   readonly reply: (isCurrent: boolean) => void;
 }
 
-/** The limit for a document with its versions, and for all edits that wait for the database. Both travel in one message. */
+/**
+ * The limit for a document with its versions, and for all edits that wait for the database. Both travel in one message.
+ */
 export const DOCUMENT_BYTES: number = 100 << 20;
 const HEARTBEAT_MS = INSTANCE_MS / 3;
 /** The pause between two rounds of snapshots, while more are due. */
 const SNAPSHOT_MS = 100;
-/** Without notifications, an instance polls at the first interval while the log grows, and at the second once it has stood still. */
+/**
+ * Without notifications, an instance polls at the first interval while the log grows, and at the second once it has
+ * stood still.
+ */
 const [POLL_MS, IDLE_POLL_MS] = [25, 250];
 const STILL_MS = 10_000;
 /** How long a cursor waits for an edit with which it can share a commit. */
@@ -65,7 +71,10 @@ const UNKNOWN = { type: "unknown", reason: "failed" } as const;
 
 export class TableLog implements DocumentLog {
   readonly quota: Quota = new Quota({ memoryBytes: 0 }, {}, { quotaBytes: DOCUMENT_BYTES });
-  /** The application shares the database, so an instance commits edits at most 50 times a second, however many people type. */
+  /**
+   * The application shares the database, so an instance commits edits at most 50 times a second, however many people
+   * type.
+   */
   readonly pauseMs: number = 20;
   readonly fault: string = "";
   readonly unreachable: string = "this instance cannot read or write the document in its database: see its log";
@@ -81,7 +90,10 @@ export class TableLog implements DocumentLog {
   private era = "";
   private position = 0;
   private isLeader = false;
-  /** The name up to which a new leader has looked for what earlier ones have left undone. It is undefined once that is complete. */
+  /**
+   * The name up to which a new leader has looked for what earlier ones have left undone. It is undefined once that is
+   * complete.
+   */
   private backlogAfter: string | undefined;
   private readonly calls = new Set<Call>();
   private readonly reads = new Set<Read>();
@@ -152,7 +164,9 @@ export class TableLog implements DocumentLog {
     this.failAll();
   }
 
-  /** After {@link close}, sends the last messages and gives up this instance's place, so that another one leads at once. */
+  /**
+   * After {@link close}, sends the last messages and gives up this instance's place, so that another one leads at once.
+   */
   leave(onLeft: () => void): void {
     this.onLeft = onLeft;
     if (this.isExchanging) return;
@@ -188,7 +202,8 @@ export class TableLog implements DocumentLog {
       try {
         if (!this.isClosed) handle();
       } catch (error) {
-        // The store may have applied half of the answer. With an era that the database does not know, the instance starts over.
+        // The store may have applied half of the answer. With an era that the database does not know, the instance
+        // starts over.
         this.era = "broken";
         this.options.onError(error);
         this.onFailure(false);
@@ -399,7 +414,9 @@ export class TableLog implements DocumentLog {
     for (const call of calls) this.endCall(call, batch?.calls.has(call) ? UNKNOWN : NOT_EXECUTED);
   }
 
-  /** As in a cluster, a callback that throws is called once more with a failure, so that it can release what it holds. */
+  /**
+   * As in a cluster, a callback that throws is called once more with a failure, so that it can release what it holds.
+   */
   private endCall(call: Call, outcome: Outcome<DocumentResult>): void {
     if (this.calls.delete(call) && !this.guarded(() => call.reply(outcome))) this.guarded(() => call.reply(UNKNOWN));
   }
@@ -408,7 +425,9 @@ export class TableLog implements DocumentLog {
     if (this.reads.delete(read) && !this.guarded(() => read.reply(isCurrent))) this.guarded(() => read.reply(false));
   }
 
-  /** Runs a callback, and returns whether it has succeeded. If it throws, the error is reported instead of passed on. */
+  /**
+   * Runs a callback, and returns whether it has succeeded. If it throws, the error is reported instead of passed on.
+   */
   private guarded(callback: () => void): boolean {
     try {
       callback();

@@ -1,4 +1,7 @@
-/** Carries cursors, stateless messages and inquiries between the instances that share a table. As in a cluster, a message may be lost. */
+/**
+ * Carries cursors, stateless messages and inquiries between the instances that share a table. As in a cluster, a
+ * message may be lost.
+ */
 
 import { type Codec, encode, list, type NodeId, option, Reader, struct, text } from "@quorate/kernel";
 

@@ -150,7 +150,10 @@ export class ContentRequests {
     return this.write(request, (doc) => changeTo(content, doc.encode()));
   }
 
-  /** Gives a document exactly the content of the document that `state` encodes, with the same edit as `documents.replace`. */
+  /**
+   * Gives a document exactly the content of the document that `state` encodes, with the same edit as
+   * `documents.replace`.
+   */
   private async replace(request: ContentRequest, state: Uint8Array): Promise<Answer> {
     let wanted: Doc;
     try {
@@ -166,8 +169,9 @@ export class ContentRequests {
   }
 
   /**
-   * Stores the update that `change` computes from the document, and creates the document even if it was deleted. If two writes compute
-   * their updates from the same state, the log refuses the second, which starts again. To keep that rare, those of this node take turns.
+   * Stores the update that `change` computes from the document, and creates the document even if it was deleted. If two
+   * writes compute their updates from the same state, the log refuses the second, which starts again. To keep that
+   * rare, those of this node take turns.
    */
   private async write(request: ContentRequest, change: (doc: Doc) => Uint8Array): Promise<Answer> {
     const { name } = request;
@@ -210,8 +214,8 @@ export class ContentRequests {
     const state = Buffer.from(base, "base64");
     const fault = this.gateway.editing.faultOfCopy(state);
     if (fault !== undefined) return answerOf(fault);
-    // The base may have edits that the database has lost in a failover since. They are stored along with the difference, which
-    // would otherwise stay invisible.
+    // The base may have edits that the database has lost in a failover since. They are stored along with the
+    // difference, which would otherwise stay invisible.
     const missing = diffUpdate(state, this.documents.read(request.name).stateVector());
     return this.apply(request, mergeUpdates([missing, changeTo(content, state)]));
   }

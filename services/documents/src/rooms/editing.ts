@@ -44,8 +44,8 @@ const UNKNOWN: EditOutcome = { type: "unknown", reason: "the edits could not be 
 const SCAN_STEPS = 200_000_000;
 
 /**
- * Edits that arrive while earlier ones are being stored are collected, and then share a log entry and a disk sync. They wait at most
- * this long, so that a long or stuck command does not hold up the other documents.
+ * Edits that arrive while earlier ones are being stored are collected, and then share a log entry and a disk sync. They
+ * wait at most this long, so that a long or stuck command does not hold up the other documents.
  */
 const COLLECT_MS = 20;
 
@@ -134,8 +134,8 @@ export class Editing {
   }
 
   /**
-   * Stores an edit that has just been computed to give a document some content. The outcome is undefined if another such edit came
-   * first. The caller must then compute it again, because the two contents would mix.
+   * Stores an edit that has just been computed to give a document some content. The outcome is undefined if another
+   * such edit came first. The caller must then compute it again, because the two contents would mix.
    */
   write(edit: Edit, onOutcome: (outcome: EditOutcome | undefined) => void): void {
     const finish = (outcome: EditOutcome): void => {

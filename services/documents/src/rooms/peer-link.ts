@@ -1,6 +1,6 @@
 /**
- * Exchanges awareness states, stateless messages and inquiries between nodes. Delivery is best effort, which is enough for
- * awareness because clients renew their states every 15 s.
+ * Exchanges awareness states, stateless messages and inquiries between nodes. Delivery is best effort, which is enough
+ * for awareness because clients renew their states every 15 s.
  */
 
 import {

@@ -64,8 +64,8 @@ const EDIT_MS = 30;
  */
 const MERGE_BYTES = 1 << 20;
 /**
- * While a document with more users than this is being edited, awareness states go out only every `MANY_USERS_MS`. An editor
- * redraws all cursors for each such message, and nobody follows that many cursors closely.
+ * While a document with more users than this is being edited, awareness states go out only every `MANY_USERS_MS`. An
+ * editor redraws all cursors for each such message, and nobody follows that many cursors closely.
  */
 const MANY_USERS = 50;
 const MANY_USERS_MS = 400;
@@ -98,8 +98,8 @@ export class Room {
   }
 
   /**
-   * Queues a stored update for all sessions. It is sent at the end of this event-loop turn, or after a pause if the last
-   * write was recent.
+   * Queues a stored update for all sessions. It is sent at the end of this event-loop turn, or after a pause if the
+   * last write was recent.
    */
   sendUpdate(update: Uint8Array): void {
     this.updates.push(update);

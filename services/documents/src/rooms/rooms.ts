@@ -165,7 +165,10 @@ export class Rooms {
     for (const room of this.rooms.values()) room.close();
   }
 
-  /** Passes an update on to a room's clients. If the document is deleted, that update has emptied it, and is the last that they get. */
+  /**
+   * Passes an update on to a room's clients. If the document is deleted, that update has emptied it, and is the last
+   * that they get.
+   */
   private deliver(room: Room, update: Uint8Array): void {
     if (!this.options.documents.isDeleted(room.name)) return room.sendUpdate(update);
     for (const session of room.sessions) if (session instanceof Session) session.onDeleted(update);

@@ -1,8 +1,8 @@
 /**
  * One client's session with one document. It handles the messages of a y-websocket or Hocuspocus provider.
  *
- * Both use the sync protocol of y-protocols: each side sends its state vector in a SyncStep1, and the other side replies
- * with a SyncStep2 that contains everything the sender lacks. After that, edits travel as single updates.
+ * Both use the sync protocol of y-protocols: each side sends its state vector in a SyncStep1, and the other side
+ * replies with a SyncStep2 that contains everything the sender lacks. After that, edits travel as single updates.
  *
  * A writer's updates must stay in order in both directions. If an update arrives early, Yjs applies its deletions at
  * once, and then deletes format marks that the missing update needs. So a client gets no update before it has the
@@ -56,7 +56,10 @@ export interface SessionOptions extends Pick<RoomSession, "address" | "prefix"> 
    * as if the edit had been stored.
    */
   readonly onInvalid: (reason: string) => void;
-  /** Called when the document has been deleted, with an update that empties the client's replica. The handler ends the session. */
+  /**
+   * Called when the document has been deleted, with an update that empties the client's replica. The handler ends the
+   * session.
+   */
   readonly onDeleted: (erasure: Uint8Array) => void;
 }
 

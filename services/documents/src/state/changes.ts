@@ -65,7 +65,9 @@ export class Changes {
     return this.pending.get(name)?.users.flatMap(({ user }) => (user === "" ? [] : [user])) ?? [];
   }
 
-  /** Returns the context that the `change` hook gets for a document: that of the last editor or operator who has one. */
+  /**
+   * Returns the context that the `change` hook gets for a document: that of the last editor or operator who has one.
+   */
   contextOf(name: string): string | undefined {
     return this.pending.get(name)?.users.findLast(({ context }) => context !== undefined)?.context;
   }

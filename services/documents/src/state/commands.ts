@@ -58,8 +58,8 @@ interface Unloads {
 export interface Replace {
   readonly name: string;
   /**
-   * How often the document had been restored, replaced, written or deleted when `update` was computed. The command is refused if that has
-   * happened again since.
+   * How often the document had been restored, replaced, written or deleted when `update` was computed. The command is
+   * refused if that has happened again since.
    */
   readonly restores: number;
   /**
@@ -77,16 +77,20 @@ export interface Restore extends Replace {
 
 /** The commands that discard all that a document has. */
 export type Overwrite =
-  /** Merges the update, unless another replacement or a restore came first. Creates the document, even if it was deleted. */
+  /**
+   * Merges the update, unless another replacement or a restore came first. Creates the document, even if it was
+   * deleted.
+   */
   | ({ readonly type: "replace" } & Replace)
   /**
-   * Deletes the content permanently, also from clients that reconnect later with an old copy. All edits are then refused until a
-   * `replace` or a `write`. That also holds for a document that had no content yet, because an editor may have it open.
+   * Deletes the content permanently, also from clients that reconnect later with an old copy. All edits are then
+   * refused until a `replace` or a `write`. That also holds for a document that had no content yet, because an editor
+   * may have it open.
    */
   | { readonly type: "delete"; readonly name: string }
   /**
-   * Deletes a document that is damaged on all members. Its ids are lost, so clients that still have a copy bring the content back once
-   * the document has been created again.
+   * Deletes a document that is damaged on all members. Its ids are lost, so clients that still have a copy bring the
+   * content back once the document has been created again.
    */
   | { readonly type: "deleteDamaged"; readonly name: string };
 
@@ -111,8 +115,8 @@ export type DocumentCommand =
   /** Applies several edits in order. Each has its own result. */
   | { readonly type: "edits"; readonly edits: readonly Edit[] }
   /**
-   * Applies the edit that a write of JSON has computed, unless another write, a replacement, a restore or a deletion came first. Creates
-   * the document, even if it was deleted.
+   * Applies the edit that a write of JSON has computed, unless another write, a replacement, a restore or a deletion
+   * came first. Creates the document, even if it was deleted.
    */
   | ({ readonly type: "write" } & Omit<Edit, "load"> & Replace)
   /** Refuses all further edits from a user's current sessions. */

@@ -3,8 +3,8 @@
  * node applies in the same order.
  *
  * Updates commute, so the replicas would converge without a log. The log is there for durability: an acknowledged edit
- * is on a majority of the disks, or in PostgreSQL. Applying an update twice has no effect, so a client that does not know whether an edit
- * was stored simply sends it again.
+ * is on a majority of the disks, or in PostgreSQL. Applying an update twice has no effect, so a client that does not
+ * know whether an edit was stored simply sends it again.
  */
 
 import {
@@ -62,8 +62,8 @@ const UNLOADED = refused("unloaded", "the document is being loaded again");
 /** Approximate memory of a closed document, besides its name and versions. */
 const DOCUMENT_BYTES = 350;
 /**
- * Measuring a document takes as long as encoding it. If that has lowered its estimated size by less than this share, the document
- * is really almost full, and is not measured again for {@link MEASURE_MS}.
+ * Measuring a document takes as long as encoding it. If that has lowered its estimated size by less than this share,
+ * the document is really almost full, and is not measured again for {@link MEASURE_MS}.
  */
 const MEASURE_GAIN = 1 / 16;
 const MEASURE_MS = 10_000;
@@ -209,8 +209,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     const [reason, document] = [this.estimatedSizeFault(name, update), this.documents.get(name)];
     if (reason === "" || document === undefined || document.isStored) return reason;
     if (nowMs < document.nextMeasureMs) return reason;
-    // The estimate counts every update since the document was stored, even if its content has been deleted again. Storing it gives
-    // the exact size.
+    // The estimate counts every update since the document was stored, even if its content has been deleted again.
+    // Storing it gives the exact size.
     const estimate = document.bytes;
     this.store(document);
     if (estimate - document.bytes < MEASURE_GAIN * estimate) document.nextMeasureMs = nowMs + MEASURE_MS;
@@ -509,8 +509,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   /**
-   * Applies a replacement or a write, unless another one, a restore or a deletion has been applied since its update was computed. The
-   * update would not delete what that one has inserted, so the document would get both contents.
+   * Applies a replacement or a write, unless another one, a restore or a deletion has been applied since its update was
+   * computed. The update would not delete what that one has inserted, so the document would get both contents.
    */
   private replace(command: Replace & Partial<Edit>, timeMs: number): EditResult {
     const { name, restores } = command;

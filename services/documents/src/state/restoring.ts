@@ -3,7 +3,8 @@
 import { Doc, erasureOf, mergeUpdates, revert } from "@quorate/crdt/document";
 
 /**
- * Returns an update with the difference between a document and a version. It merges with concurrent edits like any other.
+ * Returns an update with the difference between a document and a version. It merges with concurrent edits like any
+ * other.
  *
  * @param client - An id with which no client has written into the document.
  */
@@ -11,7 +12,10 @@ export function restoring(doc: Doc, version: Doc, client: number): Uint8Array {
   return differenceOf(doc.encode(), client, (copy) => revert(copy, version));
 }
 
-/** Returns an update that deletes everything in a document, and inserts the content of `wanted` under the new id `client`. */
+/**
+ * Returns an update that deletes everything in a document, and inserts the content of `wanted` under the new id
+ * `client`.
+ */
 export function replacing(doc: Doc, wanted: Doc, client: number): Uint8Array {
   const erasure = erasureOf(doc);
   const insertion = differenceOf(mergeUpdates([doc.encode(), erasure]), client, (copy) => revert(copy, wanted));

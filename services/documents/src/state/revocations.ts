@@ -1,7 +1,7 @@
 /**
  * The users and documents whose access was revoked. Revocations are numbered, and that number is called the _epoch_.
- * Each edit carries the epoch that its node had reached when the user was authenticated. The state machine can therefore
- * refuse an edit from a revoked session, even if it comes from a node that lags behind.
+ * Each edit carries the epoch that its node had reached when the user was authenticated. The state machine can
+ * therefore refuse an edit from a revoked session, even if it comes from a node that lags behind.
  */
 
 /** The user of a session. */

@@ -58,20 +58,25 @@ export class StoredDocument {
   edits = 0;
   /** A running checksum of all applied updates, in order. */
   checksum = 0;
-  /** Time of the last edit, in milliseconds since 1970. It is moved ahead where that keeps the times of versions unique. */
+  /**
+   * Time of the last edit, in milliseconds since 1970. It is moved ahead where that keeps the times of versions unique.
+   */
   changedMs = 0;
   /** The kept versions, oldest first. */
   versions: readonly Version[] = [];
   authors: readonly Authorship[] = [];
-  /** How often the document has been restored, replaced, written as JSON or deleted. The count reveals conflicts among those. */
+  /**
+   * How often the document has been restored, replaced, written as JSON or deleted. The count reveals conflicts among
+   * those.
+   */
   restores = 0;
   /** How often the document has been unloaded. */
   unloads = 0;
   /** Whether the document waits to be loaded again, because only the application has its content. */
   isUnloaded = false;
   /**
-   * Whether the document was deleted and has not been created again. It then takes no edits, because an editor such as Tiptap puts
-   * a paragraph into an emptied document by itself, which would bring the document back.
+   * Whether the document was deleted and has not been created again. It then takes no edits, because an editor such as
+   * Tiptap puts a paragraph into an emptied document by itself, which would bring the document back.
    */
   isDeleted = false;
   /** The estimated size in bytes: the serialized document as it was last written, plus all updates since. */
@@ -112,8 +117,9 @@ export class StoredDocument {
   }
 
   /**
-   * False once the document is deleted or unloaded. A deleted document remains as a tombstone with the ids of its content.
-   * Without those ids, a client with an old copy would merge the old content into a new document of the same name.
+   * False once the document is deleted or unloaded. A deleted document remains as a tombstone with the ids of its
+   * content. Without those ids, a client with an old copy would merge the old content into a new document of the same
+   * name.
    */
   get exists(): boolean {
     return this.edits > 0;
@@ -198,8 +204,8 @@ export class StoredDocument {
     this.resize(this.size + update.length);
     this.edits++;
     this.checksum = crc32c(update, 0, update.length, this.checksum);
-    // The log's timestamp may not be later than the last version. All entries of a batch share one timestamp, and after a clock was
-    // ahead, timestamps stop advancing for a while.
+    // The log's timestamp may not be later than the last version. All entries of a batch share one timestamp, and after
+    // a clock was ahead, timestamps stop advancing for a while.
     this.changedMs = Math.max(timeMs, this.nextVersionMs);
   }
 
@@ -269,7 +275,10 @@ export class StoredDocument {
     if (surplus !== undefined) this.removeVersion(surplus.timeMs);
   }
 
-  /** Removes a version, if it is still kept. The older ones can still be read, because the next one takes over its delta. @throws ValueLost */
+  /**
+   * Removes a version, if it is still kept. The older ones can still be read, because the next one takes over its
+   * delta. @throws ValueLost
+   */
   removeVersion(timeMs: number): void {
     // Store the document first. Its size is then exact again, so that the room that we free counts at once.
     this.store();

@@ -18,14 +18,15 @@ export interface Version {
 /** Maximum number of versions without a label. */
 const UNLABELLED = 20;
 /**
- * Maximum number of versions with a label. Only the application removes those, so a further one is refused. There has to be a limit,
- * because reading a version goes through all newer ones.
+ * Maximum number of versions with a label. Only the application removes those, so a further one is refused. There has
+ * to be a limit, because reading a version goes through all newer ones.
  */
 export const LABELLED: number = 100;
 
 /**
- * If there are too many automatic versions, this chooses the one that would be missed least. Removing a version leaves a gap in time between
- * its neighbours, and we choose the one whose gap is smallest relative to its age. The oldest and the newest version are never chosen.
+ * If there are too many automatic versions, this chooses the one that would be missed least. Removing a version leaves
+ * a gap in time between its neighbours, and we choose the one whose gap is smallest relative to its age. The oldest and
+ * the newest version are never chosen.
  * @param all - All versions, oldest first.
  */
 export function surplusOf(all: readonly Version[]): Version | undefined {

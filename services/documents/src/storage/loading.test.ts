@@ -62,7 +62,9 @@ function pageOf(...lines: string[]): Uint8Array {
   return Y.encodeStateAsUpdate(doc);
 }
 
-/** Returns a row whose delete set does not name all that is deleted: somebody typed in a paragraph that another removed. */
+/**
+ * Returns a row whose delete set does not name all that is deleted: somebody typed in a paragraph that another removed.
+ */
 function mergedRow(): Uint8Array {
   const page = pageOf("one", "two", "three");
   const [deleter, typist] = [docOf(page), docOf(page)];

@@ -1,6 +1,7 @@
 /**
- * Imports a document's content from the application into the log, through the `load` hook. That happens when the document is first
- * used, and again after it was unloaded. Several nodes may call the hook at once, and the log decides whose result counts.
+ * Imports a document's content from the application into the log, through the `load` hook. That happens when the
+ * document is first used, and again after it was unloaded. Several nodes may call the hook at once, and the log decides
+ * whose result counts.
  */
 
 import { contextField, messageOf } from "../hooks/context.ts";
@@ -53,8 +54,8 @@ export class Loading {
   }
 
   /**
-   * Loads a document if the log does not have it. Replies with undefined when the document can be used. The node must have caught up
-   * with the log.
+   * Loads a document if the log does not have it. Replies with undefined when the document can be used. The node must
+   * have caught up with the log.
    */
   prepare(name: string, context: string | undefined, reply: OnLoaded): void {
     const { documents, load, onUse, onHookFailure } = this.options;
@@ -108,7 +109,8 @@ export class Loading {
         return fail(messageOf(error));
       }
       if (row === undefined && !documents.documents.has(name)) {
-        // There is nothing to store. Catch up again, because another node may have loaded and edited the document meanwhile.
+        // There is nothing to store. Catch up again, because another node may have loaded and edited the document
+        // meanwhile.
         return this.log.catchUp(name, (isCurrent) => end(isCurrent ? undefined : unreached(this.log)));
       }
       const [type, update] = row === undefined ? (["nothing", NO_CONTENT] as const) : (["row", row] as const);

@@ -26,7 +26,10 @@ export const AUTH = { token: 0, denied: 1, granted: 2 } as const;
 /** The only type of authentication message in y-websocket. Its client prints the reason as a warning. */
 export const PERMISSION_DENIED = 0;
 
-/** The reason with which the clients of a deleted document are refused. Applications compare it, so it must never change. */
+/**
+ * The reason with which the clients of a deleted document are refused. Applications compare it, so it must never
+ * change.
+ */
 export const DELETED = "document-deleted";
 
 /** The length of an empty update, which has no structs and no deletions. */

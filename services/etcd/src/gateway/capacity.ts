@@ -28,9 +28,9 @@ const NEAR_FULL = 3 / 4;
  */
 const MIN_HISTORY = 1 / 16;
 /**
- * History may take the store beyond a quota by a quarter of that quota, or by this many bytes if that is more. A replica
- * queues as much before it rejects commands. The limit protects the machine while a backup or a slow reader keeps
- * compacted history from being removed.
+ * History may take the store beyond a quota by a quarter of that quota, or by this many bytes if that is more. A
+ * replica queues as much before it rejects commands. The limit protects the machine while a backup or a slow reader
+ * keeps compacted history from being removed.
  */
 const OVERRUN_BYTES = 64 << 20;
 

@@ -1,6 +1,6 @@
 /**
- * The part of the gateway that serves keys, watches, leases, locks and elections. It has no sockets and takes time from a
- * clock, so the server and the simulator run the same code.
+ * The part of the gateway that serves keys, watches, leases, locks and elections. It has no sockets and takes time from
+ * a clock, so the server and the simulator run the same code.
  */
 
 import type { Group } from "@quorate/host";

@@ -1,10 +1,11 @@
 /**
  * Provides the input from which the ids of the cluster and of its founding members are computed. All members must
- * compute the same ids at every start, so the input comes from the cluster's identity and token, and never from a node's
- * own addresses for the others.
+ * compute the same ids at every start, so the input comes from the cluster's identity and token, and never from a
+ * node's own addresses for the others.
  *
- * etcd computes ids from peer URLs. For `quorate etcd` to get the same ids, its founders make those URLs the founding settings of their
- * cluster. Founders with different URLs therefore refuse each other, as in etcd. The ids of other clusters come from names.
+ * etcd computes ids from peer URLs. For `quorate etcd` to get the same ids, its founders make those URLs the founding
+ * settings of their cluster. Founders with different URLs therefore refuse each other, as in etcd. The ids of other
+ * clusters come from names.
  */
 
 import type { Origin } from "@quorate/host";

@@ -42,7 +42,9 @@ type Answer = (status: number, headers: OutgoingHttpHeaders, body: string) => vo
 export const PAGES: readonly string[] = ["health", "livez", "readyz", "metrics", "version"];
 
 const FOREIGN_HOST = "the host of the request is not in --host-whitelist";
-/** Without `--cors`, scripts of any web page may read these pages. Metrics and keys are not among them, unlike in etcd. */
+/**
+ * Without `--cors`, scripts of any web page may read these pages. Metrics and keys are not among them, unlike in etcd.
+ */
 const PUBLIC_PAGES: ReadonlySet<string> = new Set(["health", "livez", "readyz", "version"]);
 
 export class HttpService {
@@ -204,8 +206,8 @@ export class HttpService {
 }
 
 /**
- * Returns the reason why a member needs a restart, or "". As in etcd, a member that waits for a majority, for a snapshot
- * or for its disk is live, because a restart would only make it begin again.
+ * Returns the reason why a member needs a restart, or "". As in etcd, a member that waits for a majority, for a
+ * snapshot or for its disk is live, because a restart would only make it begin again.
  */
 function livenessFailure(group: HttpServiceOptions["group"]): string {
   return group.isStopped ? `${group.name} has stopped` : "";

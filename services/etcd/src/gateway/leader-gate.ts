@@ -154,8 +154,8 @@ function wantsLeader(call: ServerCall): boolean {
 }
 
 /**
- * Buffers a stream's first requests until the waiting room lets it proceed, and then opens the stream. Flow control limits
- * how much is buffered.
+ * Buffers a stream's first requests until the waiting room lets it proceed, and then opens the stream. Flow control
+ * limits how much is buffered.
  */
 function openLater(call: ServerCall, open: (call: ServerCall) => CallHandler, room: WaitingRoom): CallHandler {
   const messages: Buffer[] = [];

@@ -1,4 +1,6 @@
-/** Derives the gateway's limits from a member's settings. Real and simulated members both use it, so they behave alike. */
+/**
+ * Derives the gateway's limits from a member's settings. Real and simulated members both use it, so they behave alike.
+ */
 
 import { type EtcdSettings, memoryQuotaOf } from "../settings.ts";
 import type { CoreLimits } from "./core.ts";

@@ -4,8 +4,8 @@
  *
  * Ids must be unique and never change. A founder's id is a hash of strings that are the same on all nodes (see
  * founders.ts). The id of a member that was added through etcd's API is a hash of its URLs and the time, so it has to
- * be stored in the log, after the address. Any other id is a hash of the member's name, since a removed member's name is
- * never reused.
+ * be stored in the log, after the address. Any other id is a hash of the member's name, since a removed member's name
+ * is never reused.
  */
 
 import { createHash } from "node:crypto";

@@ -27,8 +27,8 @@ const CALL_BYTES = 1024;
 /** A connection whose handshake has waited for this long is closed. gRPC itself gives up after 20 seconds. */
 const ABANDONED_MS = 30_000;
 /**
- * A call of the Go client is handed back after this share of the time to its deadline. That leaves it time for the other
- * members. A smaller share would use up the client's 100 attempts long before a distant deadline.
+ * A call of the Go client is handed back after this share of the time to its deadline. That leaves it time for the
+ * other members. A smaller share would use up the client's 100 attempts long before a distant deadline.
  */
 const HAND_BACK_SHARE = 1 / 30;
 
@@ -101,7 +101,9 @@ export class WaitingRoom {
     this.handshakes.clear();
   }
 
-  /** Ends whatever has waited long enough, and forgets what the clients have given up. Call this about once a second. */
+  /**
+   * Ends whatever has waited long enough, and forgets what the clients have given up. Call this about once a second.
+   */
   expire(): void {
     const now = this.parts.clock.now();
     const { readFault } = this.parts.group;

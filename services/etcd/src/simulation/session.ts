@@ -1,6 +1,6 @@
 /**
- * The client's end of a simulated connection. It takes the place of TCP and HTTP/2 below the production gRPC client, and
- * `SimulatedPort` is its counterpart on the member.
+ * The client's end of a simulated connection. It takes the place of TCP and HTTP/2 below the production gRPC client,
+ * and `SimulatedPort` is its counterpart on the member.
  *
  * This code runs on a simulated host, where `setTimeout` counts virtual time.
  */

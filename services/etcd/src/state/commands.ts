@@ -11,9 +11,9 @@ import type { Caller } from "./auth/access.ts";
 import { type AuthChange, authChangeCodec } from "./auth/auth-changes.ts";
 
 /**
- * The first byte of each kind of command. The tags are stored on disk, so add new ones and never renumber them. The tags
- * 9 and 10 are reserved: earlier builds prepared and settled distributed transactions with them. A member that finds
- * such a command in its log halts, as for any command that {@link versionOf} does not know.
+ * The first byte of each kind of command. The tags are stored on disk, so add new ones and never renumber them. The
+ * tags 9 and 10 are reserved: earlier builds prepared and settled distributed transactions with them. A member that
+ * finds such a command in its log halts, as for any command that {@link versionOf} does not know.
  */
 export const TAG = {
   put: 1,

@@ -16,7 +16,9 @@ export class OperationCounts {
   txn = 0;
   /** Total size of the keys and values that were put, in bytes. */
   putBytes = 0;
-  /** How many leases were granted, renewed, revoked and expired. As in etcd, an expired lease also counts as revoked. */
+  /**
+   * How many leases were granted, renewed, revoked and expired. As in etcd, an expired lease also counts as revoked.
+   */
   readonly leases = { granted: 0, renewed: 0, revoked: 0, expired: 0 };
 
   /** Counts the operations that one request has run. */

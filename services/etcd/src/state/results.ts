@@ -66,8 +66,8 @@ export type EtcdResult =
       readonly expired: readonly string[];
     }
   /**
-   * No command has these two results any more. A snapshot of an earlier build may still hold them among the results of its
-   * last commands, so they must stay readable.
+   * No command has these two results any more. A snapshot of an earlier build may still hold them among the results of
+   * its last commands, so they must stay readable.
    */
   | { readonly type: "prepare"; readonly revision: number; readonly prepared: boolean }
   | { readonly type: "settle"; readonly revision: number }

@@ -59,7 +59,9 @@ const STORED = 2;
 const REF = 0;
 const LENGTH = 1;
 
-/** The most memory that a slot takes besides its key and value: all of the columns above, its revision and its lease. */
+/**
+ * The most memory that a slot takes besides its key and value: all of the columns above, its revision and its lease.
+ */
 const SLOT_BYTES = 4 * NUMBERS + 8 * (HISTORY + ANCESTRY + STORED + 2);
 
 /** A segment's content as plain arrays, for snapshots. The fields of {@link Segment} describe them. */

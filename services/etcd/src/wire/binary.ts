@@ -9,7 +9,10 @@ import { type Writer } from "@quorate/kernel";
 /** A key, or the end of a range: one character per byte. */
 export type Binary = string;
 
-/** The function behind `toString("latin1")`, which Node's types omit. It takes any `Uint8Array`, so no `Buffer` is created. */
+/**
+ * The function behind `toString("latin1")`, which Node's types omit. It takes any `Uint8Array`, so no `Buffer` is
+ * created.
+ */
 const { latin1Slice } = Buffer.prototype as {
   readonly latin1Slice: (this: Uint8Array, start: number, end: number) => string;
 };

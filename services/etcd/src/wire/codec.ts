@@ -38,7 +38,9 @@ const SPELLINGS = {
 
 type Spelled<Name> = Name extends keyof typeof SPELLINGS ? (typeof SPELLINGS)[Name] : Name;
 
-/** A generated type in our representation. Every field is present: one that was omitted is 0, false, empty or undefined. */
+/**
+ * A generated type in our representation. Every field is present: one that was omitted is 0, false, empty or undefined.
+ */
 export type Decoded<T> = T extends bigint | number
   ? number
   : T extends Message

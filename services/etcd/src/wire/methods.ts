@@ -1,6 +1,6 @@
 /**
- * The methods of etcd's API with the codecs of their messages, and names for the messages that we pass around. All of it
- * follows from the schemas in `services/etcd/proto`. Keys are bytes here, 64-bit integers are numbers, and ids are
+ * The methods of etcd's API with the codecs of their messages, and names for the messages that we pass around. All of
+ * it follows from the schemas in `services/etcd/proto`. Keys are bytes here, 64-bit integers are numbers, and ids are
  * hexadecimal.
  */
 

@@ -51,9 +51,13 @@ export interface BuildOptions {
   readonly signal?: AbortSignal;
   /** No further transaction is started after this many milliseconds. */
   readonly beginMs?: number;
-  /** The most processor time for each transaction. If a transaction needs more, the build rejects with {@link TooSlow}. */
+  /**
+   * The most processor time for each transaction. If a transaction needs more, the build rejects with {@link TooSlow}.
+   */
   readonly transactionMs?: number;
-  /** Returns up to 32 bytes for the block's header. `isOutOfTime` says whether `beginMs` has left candidates untried. */
+  /**
+   * Returns up to 32 bytes for the block's header. `isOutOfTime` says whether `beginMs` has left candidates untried.
+   */
   readonly extraData?: (isOutOfTime: boolean) => Uint8Array;
 }
 
@@ -126,7 +130,9 @@ export class Executor {
     return new Executor({ ...this.options, machine, onInvalid: () => {} });
   }
 
-  /** Returns an executor on another `Machine` that executes every block, even if the chain has a block with its hash. */
+  /**
+   * Returns an executor on another `Machine` that executes every block, even if the chain has a block with its hash.
+   */
   uncachedOn(machine: Machine): Executor {
     return new Executor({ ...this.options, machine, get: () => Promise.resolve(undefined) });
   }
@@ -168,8 +174,8 @@ export class Executor {
         if (performance.now() > deadlineMs) accepted = accepted.slice(0, index + 1);
         const isLate = cause instanceof ExecutionTimeout;
         if (isLate && transactionMs < Infinity) throw new TooSlow(transaction, cause);
-        // Without `transactionMs`, a timeout means that this is only a preview of the next block. End the preview just before
-        // the slow transaction. After any other failure, remove only the failed transaction.
+        // Without `transactionMs`, a timeout means that this is only a preview of the next block. End the preview just
+        // before the slow transaction. After any other failure, remove only the failed transaction.
         accepted = accepted.toSpliced(index, isLate ? Infinity : 1);
         // Do not report the transaction after a timeout or a failed disk read, because neither makes it invalid.
         if (isLate || cause instanceof ReadFailure) continue;
@@ -231,7 +237,9 @@ export class Executor {
   }
 }
 
-/** Decodes a payload into its header and its encoded transactions. Returns the reason as a string if it is malformed. */
+/**
+ * Decodes a payload into its header and its encoded transactions. Returns the reason as a string if it is malformed.
+ */
 function decodePayload(bytes: Uint8Array, rules: Rules, gasLimit: bigint) {
   if (bytes.length > BLOCK_BYTES) return `the block is longer than ${BLOCK_BYTES} bytes`;
   let itemsLeft = HEADER_ITEMS + Number(bigIntMin(gasLimit, rules.usableGas) / GAS_PER_ITEM);
@@ -256,8 +264,8 @@ function decodePayload(bytes: Uint8Array, rules: Rules, gasLimit: bigint) {
 
 /**
  * Accepts a payload only if it is, byte for byte, the encoding of the block that execution has yielded. The decoders
- * tolerate other spellings, such as a number with a leading zero. But new nodes hash the bytes without decoding them, and
- * whether a transaction gets decoded at all depends on a node's pool.
+ * tolerate other spellings, such as a number with a leading zero. But new nodes hash the bytes without decoding them,
+ * and whether a transaction gets decoded at all depends on a node's pool.
  */
 function verdictOn(bytes: Uint8Array, block: ExecutedBlock): Verdict {
   if (Buffer.compare(bytes, encodePayload(block)) === 0) return { type: "valid", block };
@@ -311,7 +319,10 @@ function fits(execution: BlockExecution, tx: TypedTransaction, { usableGas }: Ru
   return execution.hasRoomFor(tx) && execution.gasUsed + tx.gasLimit <= usableGas;
 }
 
-/** Adds each candidate transaction that is valid in the current state and still fits. Returns whether the deadline ended the block. */
+/**
+ * Adds each candidate transaction that is valid in the current state and still fits. Returns whether the deadline ended
+ * the block.
+ */
 async function fill(
   vm: VM,
   rules: Rules,

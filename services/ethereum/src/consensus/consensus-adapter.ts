@@ -39,7 +39,10 @@ export interface AdapterOptions extends SlowOptions {
 
 /** How often a miner rebuilds its block to include new transactions. */
 const REFRESH_MS = 500;
-/** A node that catches up waits for the next batch of blocks now and then. Its lag still counts for this long after a block. */
+/**
+ * A node that catches up waits for the next batch of blocks now and then. Its lag still counts for this long after a
+ * block.
+ */
 const FETCH_MS = 5000;
 
 interface ValidBlock {
@@ -77,8 +80,9 @@ export class ConsensusAdapter {
    */
   private later: readonly Change[] = [];
   /**
-   * The timestamp of the last block that the engine has asked to validate, in Unix seconds. An earlier block may have had a
-   * later one, because a validator that returns after a pause can sign a new block on its old head before it catches up.
+   * The timestamp of the last block that the engine has asked to validate, in Unix seconds. An earlier block may have
+   * had a later one, because a validator that returns after a pause can sign a new block on its old head before it
+   * catches up.
    */
   private reachedS = 0;
   /** When the last validation ended, on the monotonic clock. It is Infinity during a validation. */
@@ -112,9 +116,9 @@ export class ConsensusAdapter {
   }
 
   /**
-   * Returns the age in seconds of the block that this node is working on, or 0 if it has had none to execute lately. That is how far
-   * the node is behind. The head's age cannot tell, because an idle chain's head is old too. Nor can the heights that peers
-   * announce, because any peer could make those up, whereas the engine has verified this block.
+   * Returns the age in seconds of the block that this node is working on, or 0 if it has had none to execute lately.
+   * That is how far the node is behind. The head's age cannot tell, because an idle chain's head is old too. Nor can
+   * the heights that peers announce, because any peer could make those up, whereas the engine has verified this block.
    */
   lagS(unixMs: number): number {
     const restedMs = Math.max(0, performance.now() - this.validatedMs);
@@ -130,7 +134,9 @@ export class ConsensusAdapter {
     this.enqueue(() => this.options.ask({ type: "mined", header, nonce }));
   }
 
-  /** Calls `read` with the engine's hash of the head, at a moment when the store has exactly the chain up to that head. */
+  /**
+   * Calls `read` with the engine's hash of the head, at a moment when the store has exactly the chain up to that head.
+   */
   atHead<T>(read: (head: Hash | undefined) => T): Promise<T> {
     return this.outputs.run(async () => read(this.head ?? (await this.storedHead())));
   }
@@ -204,8 +210,9 @@ export class ConsensusAdapter {
     const { ask, onInvalid } = this.options;
     const { client } = await this.options.execution;
     if (this.valid?.hash === hash) {
-      // This block was already validated as a proposal. If the validators have now committed it, store it again with their
-      // signatures. If it is only proposed once more, store nothing, because that copy could overwrite a signed one.
+      // This block was already validated as a proposal. If the validators have now committed it, store it again with
+      // their signatures. If it is only proposed once more, store nothing, because that copy could overwrite a signed
+      // one.
       if (block.proof.signatures.length > 0) this.later = [...this.later, storing(hash, block, this.valid.block.hash)];
       return ask(accepted(this.valid));
     }

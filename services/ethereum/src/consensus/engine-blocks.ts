@@ -1,6 +1,6 @@
 /**
- * Stores the consensus engine's blocks beside the executed ones, because other nodes may ask for them. Each block has two
- * hashes, one in the engine and one in the execution layer, and these entries also map the first to the second.
+ * Stores the consensus engine's blocks beside the executed ones, because other nodes may ask for them. Each block has
+ * two hashes, one in the engine and one in the execution layer, and these entries also map the first to the second.
  */
 
 import { type Block, blockCodec, type ChainCheckpoint, type Hash, recordCodec } from "@quorate/blockchain";

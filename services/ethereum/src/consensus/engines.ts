@@ -96,7 +96,8 @@ export function createEngine(options: EngineOptions): CreatedEngine {
   const stakeState = () => (hasStakes ? engine.tree.head.state : undefined);
   const validatorSet = (): ValidatorSet => {
     if (engine instanceof ProofOfStake) return engine.state;
-    // Anybody may mine, so under proof of work the initial validators are only those who send their blocks to each other directly.
+    // Anybody may mine, so under proof of work the initial validators are only those who send their blocks to each
+    // other directly.
     const admitted = kind === "proof-of-work" ? validators : engine.validators.map(({ address }) => address);
     return { height: engine.head.height, validators: admitted.map((address) => ({ address })), admitted };
   };

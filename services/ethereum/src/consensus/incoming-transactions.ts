@@ -20,8 +20,8 @@ const SENDER_BYTES = 4 << 20;
 /** A waiting message counts as this much larger, so that tiny messages cannot pile up. */
 const MESSAGE_BYTES = 512;
 /**
- * The time that verifying one sender's transactions may take in each second. Its further ones wait. Nothing shows whether a
- * transaction will ever be paid for, so all of them count. A chain at full speed needs about this much.
+ * The time that verifying one sender's transactions may take in each second. Its further ones wait. Nothing shows
+ * whether a transaction will ever be paid for, so all of them count. A chain at full speed needs about this much.
  */
 const MS_PER_SECOND = 330;
 /** How many transactions are verified in a row before yielding to the event loop. */
@@ -41,7 +41,10 @@ export class IncomingTransactions {
     this.onAccepted = onAccepted;
   }
 
-  /** @param isKnown - Whether the sender is a peer or in `--peers`. Such a node has its share however much others have sent. */
+  /**
+   * @param isKnown - Whether the sender is a peer or in `--peers`. Such a node has its share however much others have
+   *   sent.
+   */
   async receive(
     client: ExecutionClient,
     from: NodeId,

@@ -42,7 +42,10 @@ export interface ChainInspection {
   readonly report?: () => ValidatorReport | undefined;
   /** Makes this node vote to add or remove a validator. Returns false if the node cannot vote. */
   readonly vote: (address: string, authorize: boolean) => Promise<boolean>;
-  /** Ends the wait of a validator with a new disk, so that it signs at once. Returns false if it was not waiting, or the reason why it must go on waiting. */
+  /**
+   * Ends the wait of a validator with a new disk, so that it signs at once. Returns false if it was not waiting, or the
+   * reason why it must go on waiting.
+   */
   readonly resume: () => Promise<boolean | string>;
   /**
    * Sends a transaction that changes the stake of this node's own validator, and returns its hash. Returns undefined if

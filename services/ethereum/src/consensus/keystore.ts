@@ -4,8 +4,8 @@
  */
 
 /**
- * Reads a validator's key file. It is a keystore, or the plain hex digits in which Besu writes the keys of the validators
- * that its genesis files list.
+ * Reads a validator's key file. It is a keystore, or the plain hex digits in which Besu writes the keys of the
+ * validators that its genesis files list.
  * @throws Error if the file has another format or the password is wrong.
  */
 export async function readKeyFile(text: string, password: string): Promise<Uint8Array> {

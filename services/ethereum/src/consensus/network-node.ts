@@ -74,8 +74,8 @@ export interface NetworkOptions extends Omit<EngineOptions, "signer" | "first"> 
   readonly followerKey?: Uint8Array | undefined;
   readonly peering: Peering;
   /**
-   * Whether the chain may have run before this node had its disk. Such a node starts from a downloaded state, and waits before
-   * it signs, unless the founders agree that the chain is new. Only tests set it to false.
+   * Whether the chain may have run before this node had its disk. Such a node starts from a downloaded state, and waits
+   * before it signs, unless the founders agree that the chain is new. Only tests set it to false.
    */
   readonly isJoining: boolean;
   readonly origins: AllowedOrigins;
@@ -548,7 +548,8 @@ export class NetworkNode {
     this.overlay.updatePeers();
     this.overlay.compareSchedules();
     this.own?.sendAgain();
-    // A validator that abstains needs a new block before it signs again, and an idle chain would let it wait for minutes.
+    // A validator that abstains needs a new block before it signs again, and an idle chain would let it wait for
+    // minutes.
     if (this.powers()["abstainingPower"] !== undefined) this.demand?.want();
     this.demand?.onPeers(this.overlay.peers);
     this.demand?.checkSoon();
@@ -625,8 +626,9 @@ function flagsOf({ kind, chain, validators }: NetworkOptions): string {
 }
 
 /**
- * Serializes the chain's rules, timing and initial accounts. The result goes into the engine's genesis block, so that chains
- * with different settings get different hashes. A later hardfork is left out, because it is scheduled while the chain runs.
+ * Serializes the chain's rules, timing and initial accounts. The result goes into the engine's genesis block, so that
+ * chains with different settings get different hashes. A later hardfork is left out, because it is scheduled while the
+ * chain runs.
  */
 function fingerprintOf({ genesis, ...rules }: ChainSettings, timing: BlockTiming = {}): Uint8Array {
   const accounts = [...genesis.accounts];

@@ -15,7 +15,9 @@ import { Overlay, type OverlayOptions } from "./overlay.ts";
 
 const CLAIM = "0".repeat(16);
 
-/** Starts the overlay of a consortium in which A and B are validators, and C is jailed. It records what its engine gets. */
+/**
+ * Starts the overlay of a consortium in which A and B are validators, and C is jailed. It records what its engine gets.
+ */
 async function start(t: TestContext, signer: Signer, listed: readonly ListedPeer[], digest = CLAIM) {
   const received: string[] = [];
   /** What the gossip process and the downloads have received. */

@@ -1,7 +1,7 @@
 /**
- * A node's peer-to-peer overlay: the gossip process that spreads transactions and finds neighbours, and the routes to other
- * nodes. Proposals and votes are exchanged only between peers, which are the other validators. `PeerLinks` reaches them.
- * A neighbour is any node with which this one exchanges only blocks and transactions.
+ * A node's peer-to-peer overlay: the gossip process that spreads transactions and finds neighbours, and the routes to
+ * other nodes. Proposals and votes are exchanged only between peers, which are the other validators. `PeerLinks`
+ * reaches them. A neighbour is any node with which this one exchanges only blocks and transactions.
  */
 
 import {
@@ -92,8 +92,8 @@ const OPEN_TO_ALL: ReadonlySet<string> = new Set(["status", "fetch", "blocks"]);
 /** The types of gossip messages that concern transactions. All others maintain the neighbours. */
 const TRANSACTION_GOSSIP: ReadonlySet<string> = new Set(["announce", "want", "transactions"]);
 /**
- * The types of gossip messages that a node passes on to its neighbours. It takes only a few from each sender, because each
- * can make several nodes open connections.
+ * The types of gossip messages that a node passes on to its neighbours. It takes only a few from each sender, because
+ * each can make several nodes open connections.
  */
 const FORWARDED: ReadonlySet<string> = new Set(["join", "forwardJoin", "shuffle"]);
 const FORWARDED_PER_SECOND = 10;
@@ -207,7 +207,10 @@ export class Overlay {
     ]);
   }
 
-  /** The digests that the connected validators and listed peers claim for their schedules, by their keys or else their addresses. */
+  /**
+   * The digests that the connected validators and listed peers claim for their schedules, by their keys or else their
+   * addresses.
+   */
   get digests(): ReadonlyMap<string, string> {
     for (const name of this.schedules.keys()) if (this.links.senderAt(name) === undefined) this.schedules.delete(name);
     return new Map(this.schedules.values());
@@ -254,7 +257,10 @@ export class Overlay {
     await this.links.close();
   }
 
-  /** Tells the engine and the gossip process who their peers are. Call it with each new head, which may have other validators. */
+  /**
+   * Tells the engine and the gossip process who their peers are. Call it with each new head, which may have other
+   * validators.
+   */
   updatePeers(): void {
     const { engine, signer, state } = this.options;
     // Accounts without power count too, because a jailed validator has to reach the others to be released.

@@ -18,8 +18,9 @@ export interface Pace {
    */
   readonly confirmations: number;
   /**
-   * The time that a proposer has, which is also each transaction's time limit. Under Byzantine consensus it is the timeout
-   * for a proposal. The other engines have no such timeout, so they take its default, or the block period if that is longer.
+   * The time that a proposer has, which is also each transaction's time limit. Under Byzantine consensus it is the
+   * timeout for a proposal. The other engines have no such timeout, so they take its default, or the block period if
+   * that is longer.
    */
   readonly proposeMs: number;
 }
@@ -36,8 +37,8 @@ const CONFIRMATIONS = 12;
 
 /**
  * Completes the settings. By default, a chain slows down once its last transaction is final and has its confirmations.
- * Proof of work never does, because miners must keep up with an attacker. A period for empty blocks that the operator has set applies to every
- * empty block, as in Besu.
+ * Proof of work never does, because miners must keep up with an attacker. A period for empty blocks that the operator
+ * has set applies to every empty block, as in Besu.
  */
 export function paceOf(kind: ChainKind, timing: BlockTiming = {}): Pace {
   const periodS = timing.blockPeriodSeconds ?? (kind === "proof-of-work" ? WORK_PERIOD_S : PERIOD_S);

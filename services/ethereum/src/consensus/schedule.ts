@@ -34,8 +34,8 @@ export class Schedule {
 
   /**
    * Records this schedule in the store, in place of the one from the last start.
-   * @throws ServerError if the two give a block up to `head` different validators, restarts, gas limits or hardforks. Periods and timeouts may differ, because
-   * they never decide whether a block is valid.
+   * @throws ServerError if the two give a block up to `head` different validators, restarts, gas limits or hardforks.
+   * Periods and timeouts may differ, because they never decide whether a block is valid.
    */
   async adopt(store: Store, { block: { header } }: ExecutedBlock): Promise<void> {
     const [stored, own] = [await store.get(STORED), JSON.stringify(this.changes)];

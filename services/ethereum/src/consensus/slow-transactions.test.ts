@@ -50,7 +50,9 @@ async function start(t: TestContext, { validators = VALIDATORS, freeGas = false,
   const send = async (...all: TypedTransaction[]) => {
     for (const tx of all) for (const { pool } of clients) await pool.add(tx);
   };
-  /** Has a validator build a block, and all nodes adopt it. Returns its transactions, and the time that the build took. */
+  /**
+   * Has a validator build a block, and all nodes adopt it. Returns its transactions, and the time that the build took.
+   */
   const propose = async (validator: number) => {
     const [{ head }, startMs] = [clients[validator]!.chain, time.nowMs];
     const chosen = attributes(head, addresses[validator]);

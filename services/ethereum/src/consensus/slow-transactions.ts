@@ -1,17 +1,19 @@
 /**
- * Builds a proposer's blocks so that no transaction holds up the chain. Gas is too loose a bound for that, because some work
- * takes eighty times as long as other work for the same gas. So each transaction also has a time limit.
+ * Builds a proposer's blocks so that no transaction holds up the chain. Gas is too loose a bound for that, because some
+ * work takes eighty times as long as other work for the same gas. So each transaction also has a time limit.
  *
  * A proposer leaves out a transaction that exceeds the limit, and never executes it again. The proposer _reports_ the
- * transaction by putting its hash into the `extraData` of a block. Once more than a third of the voting power has done so,
- * every node drops the transaction from its pool. The reports travel in blocks so that they reach the followers too, where the
- * sender waits. One report is not enough, because a faulty validator, or one with a slow machine, could then censor anybody.
+ * transaction by putting its hash into the `extraData` of a block. Once more than a third of the voting power has done
+ * so, every node drops the transaction from its pool. The reports travel in blocks so that they reach the followers
+ * too, where the sender waits. One report is not enough, because a faulty validator, or one with a slow machine, could
+ * then censor anybody.
  *
  * Reports affect only the pools. A block that contains a reported transaction is as valid as any other.
  *
- * Time can end a block long before gas does, and then no rising base fee holds back a sender that always has work waiting.
- * So a block in the pool's order that runs out of time is followed by a _fair block_, which prefers small transactions and
- * long waits to tips. The block after that has the pool's order again, so that many accounts cannot keep out a high tip.
+ * Time can end a block long before gas does, and then no rising base fee holds back a sender that always has work
+ * waiting. So a block in the pool's order that runs out of time is followed by a _fair block_, which prefers small
+ * transactions and long waits to tips. The block after that has the pool's order again, so that many accounts cannot
+ * keep out a high tip.
  */
 
 import { bytesToHex, hexToBytes } from "@ethereumjs/util";
@@ -39,7 +41,10 @@ const OUT_OF_TIME = bytesToHex(Buffer.from("out of time"));
 export class SlowTransactions {
   private readonly client: ExecutionClient;
   private readonly options: SlowOptions;
-  /** The limit that each slow transaction has exceeded on this node. Under a higher limit, the transaction is tried again. */
+  /**
+   * The limit that each slow transaction has exceeded on this node. Under a higher limit, the transaction is tried
+   * again.
+   */
   private readonly exceededMs = new BoundedMap<Hex, number>(REMEMBERED);
   /** The proposers that have reported each transaction since it was last dropped. */
   private readonly reporters = new BoundedMap<Hex, Set<string>>(REMEMBERED);
@@ -69,8 +74,9 @@ export class SlowTransactions {
         if (!(error instanceof TooSlow)) throw error;
         exceededMs.set(error.transaction, transactionMs);
         this.options.onSlow?.({ hash: error.transaction, limitMs: transactionMs });
-        // Start again, also with the transactions that have arrived meanwhile. Of those not tried yet, take only much smaller
-        // ones. A series of slow transactions then costs a block the limit only once, and cannot keep transfers out.
+        // Start again, also with the transactions that have arrived meanwhile. Of those not tried yet, take only much
+        // smaller ones. A series of slow transactions then costs a block the limit only once, and cannot keep transfers
+        // out.
         const index = candidates.findIndex((tx) => hashOf(tx) === error.transaction);
         const [tried, smallGas] = [new Set(candidates.slice(0, index + 1)), candidates[index]!.gasLimit / 10n];
         candidates = client.candidates().filter((tx) => tried.has(tx) || tx.gasLimit <= smallGas);

@@ -1,6 +1,6 @@
 /**
- * An index of who has validated which blocks, and of how well. It is derived from the stored final blocks alone, so a node
- * that started from a downloaded state builds the same one in the background.
+ * An index of who has validated which blocks, and of how well. It is derived from the stored final blocks alone, so a
+ * node that started from a downloaded state builds the same one in the background.
  */
 
 import type { StakeRules, StakeState } from "@quorate/blockchain";

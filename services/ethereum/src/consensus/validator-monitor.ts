@@ -1,6 +1,7 @@
 /**
- * Shows an operator what the other validators of a Byzantine chain do: their open votes, the rounds that they miss, their
- * double votes, and whether they have scheduled the same changes. The command, the metrics and JSON-RPC all read it here.
+ * Shows an operator what the other validators of a Byzantine chain do: their open votes, the rounds that they miss,
+ * their double votes, and whether they have scheduled the same changes. The command, the metrics and JSON-RPC all read
+ * it here.
  */
 
 import { type Block, type Equivocation, type ProofOfStake, StakeRules } from "@quorate/blockchain";
@@ -94,7 +95,9 @@ export class ValidatorMonitor {
     return this.options.engine.state.validators.map(({ address }) => address);
   }
 
-  /** A hostile validator can vote for any text. Only addresses are shown, because no other text can ever sign a block. */
+  /**
+   * A hostile validator can vote for any text. Only addresses are shown, because no other text can ever sign a block.
+   */
   get openVotes(): readonly OpenVote[] {
     const votes = new Map<string, OpenVote>();
     for (const { candidate, authorize, voter } of this.options.engine.state.ballots) {

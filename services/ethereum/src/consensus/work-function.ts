@@ -4,7 +4,10 @@ import { createHash } from "node:crypto";
 
 import type { Difficulty } from "@quorate/blockchain";
 
-/** The difficulty settings, except the block period. The easiest block takes about 130,000 attempts, which is less than a second on one core. */
+/**
+ * The difficulty settings, except the block period. The easiest block takes about 130,000 attempts, which is less than
+ * a second on one core.
+ */
 export const DIFFICULTY: Omit<Difficulty, "blockMs"> = { periodBlocks: 20, limitBits: 0x1f_00_80_00 };
 
 const NONCE_BYTES = 8;

@@ -127,8 +127,8 @@ export class DevelopmentChain {
   }
 
   /**
-   * Applies the block periods that the chain was started with. A block period turns automine off. Without one, the chain
-   * checks every second whether an empty block is due.
+   * Applies the block periods that the chain was started with. A block period turns automine off. Without one, the
+   * chain checks every second whether an empty block is due.
    */
   applyTiming({ blockPeriodSeconds: period, emptyBlockPeriodSeconds: empty }: BlockTiming): void {
     if (period === undefined && empty === undefined) return;

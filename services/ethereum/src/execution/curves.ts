@@ -1,9 +1,9 @@
 /**
- * Runs the precompiled contracts for the curves BN254 and BLS12-381 in WebAssembly, which is up to five times as fast as
- * the library's JavaScript.
+ * Runs the precompiled contracts for the curves BN254 and BLS12-381 in WebAssembly, which is up to five times as fast
+ * as the library's JavaScript.
  *
- * All machines of a thread share one instance of each module, so nothing may leave it damaged: a later block would get a
- * wrong result. A time limit that strikes inside a module would do so, and so does an input that overflows its stack.
+ * All machines of a thread share one instance of each module, so nothing may leave it damaged: a later block would get
+ * a wrong result. A time limit that strikes inside a module would do so, and so does an input that overflows its stack.
  * Long inputs, which are the only ones that are interrupted, therefore stay with JavaScript.
  */
 
@@ -26,8 +26,8 @@ export function isFast(address: string, data: Uint8Array): boolean {
 }
 
 /**
- * Wraps a VM's precompiled contracts. The library's own options cannot choose by input, and would have to load the modules
- * at every start, although most chains never call these contracts.
+ * Wraps a VM's precompiled contracts. The library's own options cannot choose by input, and would have to load the
+ * modules at every start, although most chains never call these contracts.
  */
 export function speedUpCurves({ evm }: VM): void {
   for (const [address, contract] of evm.precompiles) {

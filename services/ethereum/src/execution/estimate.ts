@@ -1,9 +1,10 @@
 /**
  * Estimates the lowest gas limit with which a transaction succeeds.
  *
- * A transaction may need a higher limit than the gas that it uses, because some gas must be there without being spent. The
- * first execution shows how large that _reserve_ can be at most, and a second one confirms the result. Only a contract that
- * demands more, by looking at its remaining gas, needs a binary search, which ends within 1.5 % of the lowest limit.
+ * A transaction may need a higher limit than the gas that it uses, because some gas must be there without being spent.
+ * The first execution shows how large that _reserve_ can be at most, and a second one confirms the result. Only a
+ * contract that demands more, by looking at its remaining gas, needs a binary search, which ends within 1.5 % of the
+ * lowest limit.
  */
 
 import type { EVMResult } from "@ethereumjs/evm";
@@ -20,8 +21,8 @@ export interface Measured {
 /** The search ends when its range is below 1/66 of the upper bound, which is 1.5 %. */
 const TOLERANCE_DIVISOR = 66n;
 /**
- * The least reserve. SSTORE refuses to run on this much gas or less (EIP-2200). A call that transfers ether pays the same amount in advance for
- * its recipient, and gets back what that does not use.
+ * The least reserve. SSTORE refuses to run on this much gas or less (EIP-2200). A call that transfers ether pays the
+ * same amount in advance for its recipient, and gets back what that does not use.
  */
 const STIPEND = 2300n;
 

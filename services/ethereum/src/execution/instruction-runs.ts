@@ -19,8 +19,8 @@ export interface RunOptions {
   /** Whether a tracer is watching, in which case each instruction must be a separate step. */
   readonly isTraced: () => boolean;
   /**
-   * Called at each jump destination, and before each run of simple instructions. If it returns a promise, execution waits
-   * for it.
+   * Called at each jump destination, and before each run of simple instructions. If it returns a promise, execution
+   * waits for it.
    */
   readonly onProgress: (gasLeft: bigint) => Promise<void> | undefined;
 }
@@ -96,9 +96,10 @@ export function instructionRuns({ rules, isTraced, onProgress }: RunOptions): Op
 }
 
 /**
- * Returns the cached analysis of a call frame's code, and makes the library use it too. The library otherwise reads the whole
- * code again in every frame in which it meets a jump or MCOPY itself, which costs more than most calls do. Its method is
- * private, so with a version that lacks it, the result is undefined and the library executes each instruction itself.
+ * Returns the cached analysis of a call frame's code, and makes the library use it too. The library otherwise reads the
+ * whole code again in every frame in which it meets a jump or MCOPY itself, which costs more than most calls do. Its
+ * method is private, so with a version that lacks it, the result is undefined and the library executes each instruction
+ * itself.
  */
 function analysed(frame: Frame, cache: WeakMap<Uint8Array, Analysis>): Analysis | undefined {
   const { code } = frame;

@@ -37,8 +37,9 @@ export function interruptPrecompiles({ evm }: VM, stopwatch: Stopwatch): void {
 }
 
 /**
- * The script timeout goes by the wall clock, so it also strikes if the process was paused or had to share its core. In that
- * case the stopwatch has time left. The attempt then does not count, and `run` starts again with twice the timeout.
+ * The script timeout goes by the wall clock, so it also strikes if the process was paused or had to share its core. In
+ * that case the stopwatch has time left. The attempt then does not count, and `run` starts again with twice the
+ * timeout.
  */
 function interruptible<T>(run: () => T, stopwatch: Stopwatch): T {
   const spentMs = stopwatch.read();

@@ -76,8 +76,8 @@ export class Machine {
   }
 
   /**
-   * Runs `work` on the state of `base`. To keep its changes, `work` asks the state manager for the new state root, which
-   * stores them as trie nodes. Any other changes are discarded.
+   * Runs `work` on the state of `base`. To keep its changes, `work` asks the state manager for the new state root,
+   * which stores them as trie nodes. Any other changes are discarded.
    * @param signal - Aborts the work with its reason, when the clock is next read.
    */
   run<T>(base: Base, work: (vm: VM) => Promise<T>, signal?: AbortSignal): Promise<T> {

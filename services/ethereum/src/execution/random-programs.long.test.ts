@@ -1,7 +1,7 @@
 /**
  * Runs random contracts on our state manager and interpreter loop, and on the unmodified library. The two must agree on
- * every transaction's gas and on every block's state root. Our side also runs blocks that it then abandons, as a proposer
- * does, because whatever they leave in a cache would make two nodes disagree.
+ * every transaction's gas and on every block's state root. Our side also runs blocks that it then abandons, as a
+ * proposer does, because whatever they leave in a cache would make two nodes disagree.
  */
 
 import assert from "node:assert/strict";

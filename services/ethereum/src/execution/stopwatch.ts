@@ -5,7 +5,10 @@ export class ExecutionTimeout extends Error {
   override readonly name = "ExecutionTimeout";
 }
 
-/** Measures the processor time of an execution, so that nothing times out because the machine is busy or the process was paused. */
+/**
+ * Measures the processor time of an execution, so that nothing times out because the machine is busy or the process was
+ * paused.
+ */
 export class Stopwatch {
   /** Returns the processor time that this thread has used, in milliseconds. */
   static cpuMs: () => number = threadClock() ?? processClock();
@@ -34,8 +37,8 @@ export class Stopwatch {
 }
 
 /**
- * Returns Linux's clock for this thread's processor time, for which Node 20 has no function. The whole process's time is
- * much higher after a start, while V8's other threads compile the code.
+ * Returns Linux's clock for this thread's processor time, for which Node 20 has no function. The whole process's time
+ * is much higher after a start, while V8's other threads compile the code.
  */
 function threadClock(): (() => number) | undefined {
   const path = "/proc/thread-self/schedstat";
@@ -46,7 +49,10 @@ function threadClock(): (() => number) | undefined {
   return read() > 0 ? read : undefined;
 }
 
-/** Returns a clock of the whole process's time. Other threads inflate that, so each interval is capped by the wall clock. */
+/**
+ * Returns a clock of the whole process's time. Other threads inflate that, so each interval is capped by the wall
+ * clock.
+ */
 export function processClock(): () => number {
   let last = { wallMs: 0, cpuMs: 0, totalMs: 0 };
   return () => {

@@ -47,8 +47,8 @@ export function decodeInBlock(item: BlockItem, rules: Rules, sender?: Address): 
 }
 
 /**
- * Returns a transaction that was decoded under another hardfork as one under these rules. EthereumJS would instead switch
- * the transaction's rules to the block's hardfork, and all other transactions share those.
+ * Returns a transaction that was decoded under another hardfork as one under these rules. EthereumJS would instead
+ * switch the transaction's rules to the block's hardfork, and all other transactions share those.
  * @throws an EthereumJS error if these rules do not allow the transaction.
  */
 export function underRules(tx: TypedTransaction, rules: Common): TypedTransaction {

@@ -27,8 +27,8 @@ const RLP_LIST = 0xc0;
 const NOTHING = new Uint8Array(0);
 
 /**
- * The decoded branch nodes of each store, by their hash. Every lookup passes the top of its trie, and decoding those nodes
- * again would be most of its cost. A cache is emptied when it is full.
+ * The decoded branch nodes of each store, by their hash. Every lookup passes the top of its trie, and decoding those
+ * nodes again would be most of its cost. A cache is emptied when it is full.
  */
 const branches = new WeakMap<TrieNodes, Map<string, Node>>();
 const CACHED_BRANCHES = 1024;

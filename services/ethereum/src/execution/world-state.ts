@@ -275,7 +275,9 @@ export class WorldState implements StateManagerInterface {
     return slot;
   }
 
-  /** Remembers a slot's value as its original one. SSTORE asks for it before the transaction's first write to the slot. */
+  /**
+   * Remembers a slot's value as its original one. SSTORE asks for it before the transaction's first write to the slot.
+   */
   private original(slot: Slot): Uint8Array {
     this.originals.set(slot, slot.current);
     return slot.current;

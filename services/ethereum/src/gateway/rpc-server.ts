@@ -146,7 +146,10 @@ export class RpcServer {
     end(response, 200, answer ?? "");
   }
 
-  /** Returns a signal that is aborted when the request's connection closes. All requests on a connection share it, which is cheaper. */
+  /**
+   * Returns a signal that is aborted when the request's connection closes. All requests on a connection share it, which
+   * is cheaper.
+   */
   private closingOf({ socket }: IncomingMessage): AbortSignal {
     const known = this.closings.get(socket);
     if (known !== undefined) return known;

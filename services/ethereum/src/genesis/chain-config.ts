@@ -121,7 +121,10 @@ function readTransitions(section: Section | undefined): readonly ChainTransition
   });
 }
 
-/** Reads the periods and the timeout. As in Besu, an empty block period of 0 means that empty blocks come as often as others. */
+/**
+ * Reads the periods and the timeout. As in Besu, an empty block period of 0 means that empty blocks come as often as
+ * others.
+ */
 function readTiming(section: Section): BlockTiming {
   const [, longest] = RANGES.seconds;
   return {

@@ -161,7 +161,8 @@ function rulesOf(given: EthereumSettings, file: GenesisFile): ExecutionParameter
 
 function timingOf(given: EthereumSettings, { timing }: GenesisFile, isDevelopment: boolean): BlockTiming {
   const { blockPeriodSeconds: period, emptyBlockPeriodSeconds: empty } = timing;
-  // In Besu and go-ethereum, a file's block period also applies to empty blocks, unless they have a period of their own.
+  // In Besu and go-ethereum, a file's block period also applies to empty blocks, unless they have a period of their
+  // own.
   const usualEmpty = isDevelopment ? undefined : period;
   return {
     blockPeriodSeconds: agreed("--block-period", given.blockPeriod, "config", period),
@@ -171,7 +172,10 @@ function timingOf(given: EthereumSettings, { timing }: GenesisFile, isDevelopmen
   };
 }
 
-/** Gives each transition both periods and the timeout. Empty blocks that had the same period as the others keep following it. */
+/**
+ * Gives each transition both periods and the timeout. Empty blocks that had the same period as the others keep
+ * following it.
+ */
 function completed(transitions: readonly ChainTransition[], first: BlockTiming): readonly ChainTransition[] {
   let { blockPeriodSeconds: period = 1, emptyBlockPeriodSeconds: empty, requestTimeoutSeconds } = first;
   return transitions.map(({ blockPeriodSeconds = period, emptyBlockPeriodSeconds, ...rest }) => {

@@ -13,13 +13,19 @@ export interface BlockTiming {
   readonly blockPeriodSeconds?: number | undefined;
   /** The time between two blocks while no transaction is waiting. */
   readonly emptyBlockPeriodSeconds?: number | undefined;
-  /** How long validators wait for a block's first proposal before they turn to the next proposer. It is also a transaction's time limit. */
+  /**
+   * How long validators wait for a block's first proposal before they turn to the next proposer. It is also a
+   * transaction's time limit.
+   */
   readonly requestTimeoutSeconds?: number | undefined;
   /** Votes on validators that have not reached a majority are discarded every so many blocks. */
   readonly epochBlocks?: number | undefined;
 }
 
-/** A change of a `bft` or proof-of-stake chain from a given block on. It is an entry of `config.transitions` in Besu's genesis files. */
+/**
+ * A change of a `bft` or proof-of-stake chain from a given block on. It is an entry of `config.transitions` in Besu's
+ * genesis files.
+ */
 export interface ChainTransition extends Omit<BlockTiming, "epochBlocks"> {
   readonly block: number;
   readonly gasLimit?: number | undefined;
@@ -42,7 +48,9 @@ export interface ExecutionParameters {
   readonly codeSizeLimit?: number | undefined;
   /** The most gas that one transaction may have under Osaka (EIP-7825). Default: 2^24. */
   readonly transactionGasLimit?: number | undefined;
-  /** The most gas that a block's transactions may use, even if its header has a higher limit. Default: no such bound. */
+  /**
+   * The most gas that a block's transactions may use, even if its header has a higher limit. Default: no such bound.
+   */
   readonly usableGas?: bigint | undefined;
   /** The chain's later changes, of which execution needs the gas limits. */
   readonly transitions?: readonly ChainTransition[] | undefined;
@@ -50,8 +58,9 @@ export interface ExecutionParameters {
 
 /**
  * The `usableGas` of every chain with validators. Besu's genesis files often have a gas limit near 2^53. That much gas
- * buys gigabytes of memory, and instructions that run for hours and cannot be interrupted, so one transaction could halt
- * every validator. Ten times Ethereum's usual limit is more than this EVM can execute of ordinary transactions in a second.
+ * buys gigabytes of memory, and instructions that run for hours and cannot be interrupted, so one transaction could
+ * halt every validator. Ten times Ethereum's usual limit is more than this EVM can execute of ordinary transactions in
+ * a second.
  */
 export const NETWORK_GAS = 300_000_000n;
 

@@ -6,7 +6,9 @@
 import type { Hex } from "../execution/transactions.ts";
 
 export class Section {
-  /** The entries that nobody has read yet, by their key in lower case. go-ethereum and Besu both ignore a key's case. */
+  /**
+   * The entries that nobody has read yet, by their key in lower case. go-ethereum and Besu both ignore a key's case.
+   */
   private readonly unread = new Map<string, readonly [key: string, value: unknown]>();
   private readonly path: string;
   private readonly faults: string[];
@@ -128,7 +130,9 @@ export function isObject(value: unknown): value is object {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** Normalizes hex digits to lower case with `0x`. Returns undefined if they are malformed or longer than `length` bytes. */
+/**
+ * Normalizes hex digits to lower case with `0x`. Returns undefined if they are malformed or longer than `length` bytes.
+ */
 export function hexOf(value: unknown, length?: number): Hex | undefined {
   if (typeof value !== "string") return undefined;
   const digits = value

@@ -126,7 +126,9 @@ function padded(payload: Uint8Array): Uint8Array {
   return RLP.encode([header.with(BLOB_GAS_USED, Uint8Array.of(0, ...header[BLOB_GAS_USED]!)), transactions]);
 }
 
-/** Replaces a block's transactions by two that take seconds each. The header is then wrong, so they are never paid for. */
+/**
+ * Replaces a block's transactions by two that take seconds each. The header is then wrong, so they are never paid for.
+ */
 function slow(payload: Uint8Array, chainId: number): Uint8Array {
   const common = createCustomCommon({ chainId }, Mainnet);
   // The input of the precompiled contract BLAKE2F begins with its number of rounds, each of which costs one gas.

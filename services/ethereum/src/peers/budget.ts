@@ -1,7 +1,7 @@
 /**
- * Limits how much of the thread's time and of the bandwidth some connections may use. It is a token bucket whose unit is a
- * millisecond of work, and bytes are converted into that unit. While the bucket is empty, work waits, and the clients
- * take turns so that a busy one cannot starve the others.
+ * Limits how much of the thread's time and of the bandwidth some connections may use. It is a token bucket whose unit
+ * is a millisecond of work, and bytes are converted into that unit. While the bucket is empty, work waits, and the
+ * clients take turns so that a busy one cannot starve the others.
  */
 
 export interface BudgetLimits {

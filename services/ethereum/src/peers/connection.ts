@@ -1,6 +1,6 @@
 /**
- * One connection between two nodes of a chain. It carries messages with a length prefix of four bytes, and reads only as
- * fast as its {@link Budget} allows, so that TCP slows down a sender that floods it.
+ * One connection between two nodes of a chain. It carries messages with a length prefix of four bytes, and reads only
+ * as fast as its {@link Budget} allows, so that TCP slows down a sender that floods it.
  *
  * `FramedConnection` does not suit here. It stops reading while the other side does not read, which would deadlock two
  * nodes that both have much to send.
@@ -13,7 +13,9 @@ import { demand } from "@quorate/kernel";
 
 import type { Budget } from "./budget.ts";
 
-/** What happens to a connection's messages. It changes when the handshake ends, and when the other node's role changes. */
+/**
+ * What happens to a connection's messages. It changes when the handshake ends, and when the other node's role changes.
+ */
 export interface Receiver {
   /** The maximum size of a message. */
   readonly messageBytes: number;
@@ -25,9 +27,14 @@ export interface Receiver {
 const PREFIX_BYTES = 4;
 /** The pieces of an incomplete message are joined at this number, because each takes memory however short it is. */
 const CHUNKS_MAX = 1024;
-/** How many bytes of each kind of gossip a connection sends in a second. It is a quarter of what the other side will read. */
+/**
+ * How many bytes of each kind of gossip a connection sends in a second. It is a quarter of what the other side will
+ * read.
+ */
 const GOSSIP_PER_SECOND = 2 << 20;
-/** A message counts as this many bytes more, which allows 1,024 a second about transactions, and 32 about neighbours. */
+/**
+ * A message counts as this many bytes more, which allows 1,024 a second about transactions, and 32 about neighbours.
+ */
 const GOSSIP_BYTES = { transactions: 2 << 10, neighbours: 64 << 10 };
 
 export type Gossip = "transactions" | "neighbours";
@@ -134,7 +141,8 @@ export class Connection {
       return undefined;
     }
     const rest = bytes.subarray(end);
-    // Whoever keeps a part of a message keeps its whole buffer alive. So a message is copied, unless it fills most of that.
+    // Whoever keeps a part of a message keeps its whole buffer alive. So a message is copied, unless it fills most of
+    // that.
     const isMost = 2 * length > bytes.buffer.byteLength;
     this.chunks = rest.length === 0 ? [] : [isMost ? Buffer.from(rest) : rest];
     this.receivedBytes -= end;

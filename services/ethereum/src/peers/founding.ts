@@ -1,12 +1,13 @@
 /**
  * Decides whether a chain is new, so that a founder with an empty disk may sign at once.
  *
- * An empty disk may also replace a lost one, whose votes the key must not contradict. So the node's own operator has to say
- * that the chain is new, with `quorate init`. That alone is not enough, because the command may have been left in a start
- * script. More than two thirds of the founders must say the same, each while it has no blocks. Once the chain runs, faulty
- * validators are too few for that.
+ * An empty disk may also replace a lost one, whose votes the key must not contradict. So the node's own operator has to
+ * say that the chain is new, with `quorate init`. That alone is not enough, because the command may have been left in a
+ * start script. More than two thirds of the founders must say the same, each while it has no blocks. Once the chain
+ * runs, faulty validators are too few for that.
  *
- * The exception is a chain on one machine, whose launcher has just created all directories, and so knows that the chain is new.
+ * The exception is a chain on one machine, whose launcher has just created all directories, and so knows that the chain
+ * is new.
  */
 
 import { isMarkedFounder, unmarkFounder } from "@quorate/host";

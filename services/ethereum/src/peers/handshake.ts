@@ -1,13 +1,14 @@
 /**
- * The handshake with which two nodes of a chain prove their validator keys. It runs inside TLS 1.3, whose certificates play
- * no part in it. The dialling node sends a hello, and the other answers with a welcome or a refusal.
+ * The handshake with which two nodes of a chain prove their validator keys. It runs inside TLS 1.3, whose certificates
+ * play no part in it. The dialling node sends a hello, and the other answers with a welcome or a refusal.
  *
- * Each side signs a secret that TLS derives from both sides' fresh key shares (an exporter, RFC 8446 §7.5). The signature
- * is therefore worthless on any other connection: it can be neither replayed, nor relayed by a node in the middle.
+ * Each side signs a secret that TLS derives from both sides' fresh key shares (an exporter, RFC 8446 §7.5). The
+ * signature is therefore worthless on any other connection: it can be neither replayed, nor relayed by a node in the
+ * middle.
  *
  * A node in the middle can still forward the encrypted bytes, and drop them later. So a hello also names the key that
- * the dialling node expects at this address, and any other node refuses it. A hostile peer therefore cannot make an honest
- * validator's connection to a third one run through its own machine.
+ * the dialling node expects at this address, and any other node refuses it. A hostile peer therefore cannot make an
+ * honest validator's connection to a third one run through its own machine.
  */
 
 import type { TLSSocket } from "node:tls";
@@ -21,8 +22,8 @@ import { crypto } from "../consensus/identity.ts";
 export const HANDSHAKE_BYTES = 1024;
 
 /**
- * The version of the handshake and of all messages after it. Every version's hello must begin with this number, and the refusal
- * `version` must keep its tag. A later release can then fall back to a version that its peer speaks.
+ * The version of the handshake and of all messages after it. Every version's hello must begin with this number, and the
+ * refusal `version` must keep its tag. A later release can then fall back to a version that its peer speaks.
  */
 export const WIRE_VERSION = 1;
 
@@ -41,7 +42,9 @@ export interface Hello {
   readonly signature: string;
 }
 
-/** The reasons for a refusal, as the refused node reports them. Only their names travel, so no peer writes into a log. */
+/**
+ * The reasons for a refusal, as the refused node reports them. Only their names travel, so no peer writes into a log.
+ */
 export const REFUSALS = {
   chain: "it is on a different chain: compare --chain, --validators, --genesis-file and the other chain parameters",
   self: "it is this node",
@@ -78,7 +81,9 @@ export const ANSWER: Codec<Answer> = union<Answer>({
   version: [8, {}],
 });
 
-/** What a signature says: on this connection of this chain, I am the side that dials, or accepts as, the expected key. */
+/**
+ * What a signature says: on this connection of this chain, I am the side that dials, or accepts as, the expected key.
+ */
 export interface Claim extends Pick<Hello, "chain" | "expected"> {
   readonly side: "dials" | "accepts";
 }
@@ -91,7 +96,9 @@ export function isProven(socket: TLSSocket, claim: Claim, key: string, signature
   return crypto.verify(key, hashOf(socket, claim), signature);
 }
 
-/** The text begins with words that no vote, proposal or block begins with, so a proof can never pass for one of those. */
+/**
+ * The text begins with words that no vote, proposal or block begins with, so a proof can never pass for one of those.
+ */
 function hashOf(socket: TLSSocket, { chain, expected, side }: Claim): string {
   const secret = socket.exportKeyingMaterial(32, "EXPORTER-quorate-chain-link", Buffer.alloc(0)).toString("hex");
   return crypto.hash(utf8(["quorate chain link", chain, side, expected, secret].join(" ")));

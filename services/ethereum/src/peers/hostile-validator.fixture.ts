@@ -1,9 +1,9 @@
 /**
- * A program that takes the place of one validator of a `bft` consortium, and attacks the others with that validator's key.
- * It runs a real node in order to follow the chain, and reaches into that node to replace what it sends.
+ * A program that takes the place of one validator of a `bft` consortium, and attacks the others with that validator's
+ * key. It runs a real node in order to follow the chain, and reaches into that node to replace what it sends.
  *
- * Its one argument is a {@link Hostility} as JSON. It prints `attacking` once it is connected to all validators, and then
- * a line for each height at which it has attacked.
+ * Its one argument is a {@link Hostility} as JSON. It prints `attacking` once it is connected to all validators, and
+ * then a line for each height at which it has attacked.
  */
 
 import { readFileSync } from "node:fs";
@@ -96,7 +96,9 @@ function corrupt(chain: NetworkNode): void {
   const consensus: Driver<EngineVocabulary> = chain["consensus"];
   const [send, request] = [overlay.send.bind(overlay), consensus.request.bind(consensus)];
   let proposed = 0;
-  /** The hashes of this run's payloads. The log may also hold a proposal from before the attack, which must not be sent. */
+  /**
+   * The hashes of this run's payloads. The log may also hold a proposal from before the attack, which must not be sent.
+   */
   const built = new Set<string>();
   consensus.request = (asked, onResponse) => {
     if (asked.type !== "built") return request(asked, onResponse);

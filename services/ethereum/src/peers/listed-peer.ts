@@ -4,7 +4,10 @@
 export interface ListedPeer {
   /** The `host:port` of its `ethereum-peer` port. */
   readonly address: string;
-  /** The Ethereum address of the validator's or follower's key that it must prove. If undefined, both sides stay anonymous. */
+  /**
+   * The Ethereum address of the validator's or follower's key that it must prove. If undefined, both sides stay
+   * anonymous.
+   */
   readonly key: string | undefined;
 }
 
@@ -14,7 +17,9 @@ export function isHostAndPort(text: string): boolean {
   return port > 0 && port <= 0xffff;
 }
 
-/** Parses `[0xADDRESS@]HOST:PORT,…`. Returns undefined if an entry is malformed, or if two have the same `HOST:PORT`. */
+/**
+ * Parses `[0xADDRESS@]HOST:PORT,…`. Returns undefined if an entry is malformed, or if two have the same `HOST:PORT`.
+ */
 export function parsePeers(list: string): readonly ListedPeer[] | undefined {
   const peers = list.split(",").map((entry) => {
     const [, key, address = ""] = /^(?:(0x[\da-f]{40})@)?(.*)$/i.exec(entry) ?? [];

@@ -1,8 +1,9 @@
 /**
  * Decides with which nodes this node is connected, and what each of them may use up.
  *
- * A validator is known by its key, and is named `validator:0x…`. A node with a key keeps a link to each peer whose key its
- * operator has listed, and accepts links from all validators. A link carries both directions, so one of two is enough.
+ * A validator is known by its key, and is named `validator:0x…`. A node with a key keeps a link to each peer whose key
+ * its operator has listed, and accepts links from all validators. A link carries both directions, so one of two is
+ * enough.
  *
  * Every other node is an _unknown node_, and is named by its `host:port`. A link to such a node is opened for the first
  * message, and closes when it falls silent. Unknown nodes share a bounded number of links and one {@link Budget}, while
@@ -51,20 +52,29 @@ type Encode = () => Uint8Array;
 const VALIDATOR = "validator:";
 /** The maximum size of a message, which is more than a batch of blocks needs. */
 const MESSAGE_BYTES = 16 << 20;
-/** A faulty validator uses up its whole budget, and the chain loses that much. A correct one needs it only to catch up. */
+/**
+ * A faulty validator uses up its whole budget, and the chain loses that much. A correct one needs it only to catch up.
+ */
 const VALIDATOR_BUDGET = { share: 0.1, bytesPerSecond: 8 << 20 };
 const SHARED_BUDGET = { share: 0.25, bytesPerSecond: 8 << 20 };
 const UNKNOWN_MAX = 256;
-/** Messages are dropped while a link has this many unsent bytes. Blocks and votes for a validator may take a whole message more. */
+/**
+ * Messages are dropped while a link has this many unsent bytes. Blocks and votes for a validator may take a whole
+ * message more.
+ */
 const UNSENT_BYTES = 1 << 20;
 /**
  * The memory for all unknown nodes' incomplete and unsent messages. Beyond it, those that hold the most are
  * disconnected.
  */
 const HELD_BYTES = 32 << 20;
-/** At most this many addresses from other nodes are dialled at once, and each has at most this many waiting messages. */
+/**
+ * At most this many addresses from other nodes are dialled at once, and each has at most this many waiting messages.
+ */
 const WAITING_MAX = 64;
-/** The interval at which lost peers are dialled, and at which links between keys send an empty message as a keep-alive. */
+/**
+ * The interval at which lost peers are dialled, and at which links between keys send an empty message as a keep-alive.
+ */
 const TICK_MS = 1000;
 /** A link is closed after this many ticks in which nothing has arrived. Neighbours send keep-alives more often. */
 const SILENT_TICKS = 15;
@@ -235,8 +245,9 @@ export class PeerLinks {
   }
 
   /**
-   * An address that is listed with a key belongs to that key, whatever an accepted node says about itself. And one that this
-   * node has dialled belongs to that link. Answers would otherwise go out on it, where the receiver cannot tell whose they are.
+   * An address that is listed with a key belongs to that key, whatever an accepted node says about itself. And one that
+   * this node has dialled belongs to that link. Answers would otherwise go out on it, where the receiver cannot tell
+   * whose they are.
    */
   private addressOf({ address, key, isDialled, connection }: Link): NodeId {
     if (isDialled) return address;

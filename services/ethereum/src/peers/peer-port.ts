@@ -99,7 +99,10 @@ export class PeerPort {
   /** The accepted connections, by the remote `host:port`, which is all that a TLS socket shares with its TCP socket. */
   private readonly accepted = new Map<string, Incoming>();
   private readonly dialled = new Set<TLSSocket>();
-  /** The handshakes that this node begins have their own budget, so that a flood of connections cannot keep it from its peers. */
+  /**
+   * The handshakes that this node begins have their own budget, so that a flood of connections cannot keep it from its
+   * peers.
+   */
   private readonly budgets = { dialled: new Budget(HANDSHAKES), accepted: new Budget(HANDSHAKES) };
 
   constructor(options: PeerPortOptions) {

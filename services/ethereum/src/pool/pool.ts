@@ -6,9 +6,9 @@
  * transactions are evicted.
  *
  * On a chain with free gas, fees buy no priority. Transactions wait in one line, in their order of arrival, and a full
- * pool refuses the newest. So that one account cannot take the whole line, its transactions there may ask for one block's
- * gas in total. Its further ones join the end of the line as its earlier ones are mined, and until then they get only the
- * room that nobody else wants.
+ * pool refuses the newest. So that one account cannot take the whole line, its transactions there may ask for one
+ * block's gas in total. Its further ones join the end of the line as its earlier ones are mined, and until then they
+ * get only the room that nobody else wants.
  */
 
 import type { TypedTransaction } from "@ethereumjs/tx";
@@ -55,7 +55,10 @@ interface Queue {
   next: bigint;
   /** The maximum total cost of these transactions to their sender, in wei. */
   cost: bigint;
-  /** The number of blocks for which the sender has been waiting, including the next one. Each mined transaction ends a wait. */
+  /**
+   * The number of blocks for which the sender has been waiting, including the next one. Each mined transaction ends a
+   * wait.
+   */
   waited: number;
   readonly byNonce: Map<bigint, TypedTransaction>;
 }
@@ -72,7 +75,10 @@ const OUT_OF_LINE = 2n ** 64n;
 const LOWEST_RANK = -2n * OUT_OF_LINE;
 /** The unit of the pool's capacity. A simple transfer takes one slot, and 128 KiB of data take 32. */
 const SLOT_BYTES = 4096;
-/** A decoded access list takes twenty times its encoded size. So each RLP item beyond the usual ones counts as this much. */
+/**
+ * A decoded access list takes twenty times its encoded size. So each RLP item beyond the usual ones counts as this
+ * much.
+ */
 const [ITEM_BYTES, USUAL_ITEMS] = [160, 16];
 const LIMIT = 20_000;
 /** Percentage by which a replacement must raise its fees. */
@@ -109,8 +115,8 @@ export class TransactionPool {
   private nextPlace = 0n;
   private readonly listeners = new Set<(tx: TypedTransaction) => void>();
   /**
-   * The rank that the lowest twentieth of the pool reached when it was last sorted. Until the next block, a full pool refuses
-   * a transaction that does not exceed it. So it is sorted again only if that frees a good deal of room.
+   * The rank that the lowest twentieth of the pool reached when it was last sorted. Until the next block, a full pool
+   * refuses a transaction that does not exceed it. So it is sorted again only if that frees a good deal of room.
    */
   private lowestRank = LOWEST_RANK;
 
@@ -177,7 +183,8 @@ export class TransactionPool {
     // transaction, it has counted them twice, so make room again.
     if (old !== undefined && !this.drop(hashOf(old), replaced(hash))) this.makeRoom(slotsOf(tx), rank);
     const current = this.insert(tx, account.nonce);
-    // Replacing a sender's only transaction creates a new queue. Keep the wait, or raising a tip would set the sender back.
+    // Replacing a sender's only transaction creates a new queue. Keep the wait, or raising a tip would set the sender
+    // back.
     if (queue !== undefined) current.waited = queue.waited;
     this.lineUp(current);
     for (const listener of this.listeners) listener(tx);
@@ -194,7 +201,8 @@ export class TransactionPool {
 
   /**
    * Sorts some of the pool's transactions by their gas limit divided by their sender's wait, whatever their tips. Small
-   * transactions come first, and a large one moves up with each block. Schedulers call this "highest response ratio next".
+   * transactions come first, and a large one moves up with each block. Schedulers call this "highest response ratio
+   * next".
    */
   inFairOrder(transactions: readonly TypedTransaction[]): readonly TypedTransaction[] {
     const largest = new Map<string, number>();
@@ -270,7 +278,9 @@ export class TransactionPool {
     }
   }
 
-  /** Drops the transactions that fit into no block under a new gas limit. They would block their senders' later ones. */
+  /**
+   * Drops the transactions that fit into no block under a new gas limit. They would block their senders' later ones.
+   */
   onGasLimit(limit: bigint): void {
     for (const tx of this.byHash.values()) {
       if (tx.gasLimit > limit) this.remove(tx, { reason: "invalid", message: "exceeds block gas limit" });
@@ -330,7 +340,9 @@ export class TransactionPool {
     return tx !== undefined;
   }
 
-  /** Drops a transaction, and refuses it for a minute, because a node that is a few blocks behind may still pass it on. */
+  /**
+   * Drops a transaction, and refuses it for a minute, because a node that is a few blocks behind may still pass it on.
+   */
   ban(hash: Hex, why: Drop): void {
     if (!this.drop(hash, why)) this.drops.set(hash, why);
     this.bannedUntilMs.set(hash, performance.now() + BAN_MS);
@@ -457,8 +469,8 @@ export class TransactionPool {
   }
 
   /**
-   * Evicts the transactions with the lowest ranks if a new one does not fit. It evicts many at a time, because finding them
-   * means ranking the whole pool.
+   * Evicts the transactions with the lowest ranks if a new one does not fit. It evicts many at a time, because finding
+   * them means ranking the whole pool.
    * @throws Rejection if the new transaction's `rank` is not high enough to make room.
    */
   private makeRoom(slots: number, rank: bigint): void {
@@ -482,7 +494,8 @@ export class TransactionPool {
 
   private ranked(baseFee: bigint, transactionsOf: (queue: Queue) => Iterable<TypedTransaction>): readonly Ranked[] {
     const all: Ranked[] = [];
-    // Of senders with equal tips, the one that has waited longest comes first, so that a busy sender cannot take every block.
+    // Of senders with equal tips, the one that has waited longest comes first, so that a busy sender cannot take every
+    // block.
     for (const queue of [...this.queues.values()].toSorted((a, b) => b.waited - a.waited)) {
       // A transaction ranks no higher than its sender's earlier ones, because it cannot enter a block without them.
       let lowest: bigint | undefined;

@@ -9,7 +9,9 @@ import { decodeTransaction, feeCapOf, maximumCost, tipCapOf } from "../execution
 import { LOWEST_BASE_FEE } from "../genesis/parameters.ts";
 import { Rejection } from "./rejection.ts";
 
-/** The maximum size of an encoded transaction. A chain that allows larger contracts raises it, up to `LARGEST_BYTES`. */
+/**
+ * The maximum size of an encoded transaction. A chain that allows larger contracts raises it, up to `LARGEST_BYTES`.
+ */
 const TRANSACTION_BYTES = 128 << 10;
 const LARGEST_BYTES = 1 << 20;
 /** Room for the fields that a deployment has besides its creation code. */
@@ -67,8 +69,9 @@ export function checkTransaction(tx: TypedTransaction, blockGasLimit: bigint): v
 }
 
 /**
- * Checks that a network's block could ever include a transaction. One without a fee would take room in the pool for ever,
- * and its sender would need no funds. A development chain skips this check, because tests can set its base fee to 0.
+ * Checks that a network's block could ever include a transaction. One without a fee would take room in the pool for
+ * ever, and its sender would need no funds. A development chain skips this check, because tests can set its base fee
+ * to 0.
  * @throws Rejection if not.
  */
 export function checkLowestFee(tx: TypedTransaction, { freeGas }: Rules): void {

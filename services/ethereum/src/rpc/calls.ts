@@ -36,8 +36,8 @@ export function gasOf({ gas = CALL_GAS }: Message): bigint {
 export type CallParams = readonly unknown[];
 
 /**
- * The environment of a call. It sees the state after the block `executed`, and the header of `block`, which defaults to that
- * same block.
+ * The environment of a call. It sees the state after the block `executed`, and the header of `block`, which defaults to
+ * that same block.
  */
 export interface CallContext {
   readonly executed: ExecutedBlock;

@@ -80,7 +80,10 @@ function nextBlock(client: ExecutionClient): Block {
   return block;
 }
 
-/** Returns the estimate, and the result with the most gas that is allowed. If that is a failure, `gas` is the allowed gas. */
+/**
+ * Returns the estimate, and the result with the most gas that is allowed. If that is a failure, `gas` is the allowed
+ * gas.
+ */
 async function estimateAt(client: ExecutionClient, message: Message, place: CallContext, context: CallParams) {
   const rules = client.rules.at(place.executed.block.header.timestamp);
   // Each execution is a call with its own time limit, so that whatever `eth_call` can run can also be estimated.

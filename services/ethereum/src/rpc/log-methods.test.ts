@@ -32,7 +32,9 @@ const log = (from: number, ...topics: readonly number[]): Log => {
 const hex = (number: number) => `0x${number.toString(16)}`;
 const heightsOf = (logs: readonly RpcLog[]) => logs.map(({ blockNumber }) => Number(blockNumber));
 
-/** Opens a chain whose blocks have whatever logs the test chooses. Nothing is executed, so that long chains are cheap. */
+/**
+ * Opens a chain whose blocks have whatever logs the test chooses. Nothing is executed, so that long chains are cheap.
+ */
 async function open(t: TestContext, store: Store = new MemoryStore()) {
   const client = await ExecutionClient.open(store, settings);
   const { chain } = client;

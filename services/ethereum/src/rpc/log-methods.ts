@@ -12,8 +12,8 @@ import type { Methods, RpcNode } from "./method.ts";
 import { fields, flag, optional, required } from "./parameters.ts";
 
 /**
- * Maximum number of logs in one response, because more could exhaust memory. A search of a single block is exempt, as its client
- * could not ask for less.
+ * Maximum number of logs in one response, because more could exhaust memory. A search of a single block is exempt, as
+ * its client could not ask for less.
  */
 const LOGS = 50_000;
 
@@ -49,8 +49,8 @@ export function logMethods({ client }: RpcNode, filters: Filters): Methods {
 }
 
 /**
- * Returns the matching logs of a range of blocks. They all belong to one branch: if a reorganisation replaces some of those
- * blocks during the search, it begins again.
+ * Returns the matching logs of a range of blocks. They all belong to one branch: if a reorganisation replaces some of
+ * those blocks during the search, it begins again.
  */
 async function search(chain: Chain, range: LogRange, signal: AbortSignal | undefined): Promise<readonly RpcLog[]> {
   const [first, last] = [heightOf(chain, range.from), heightOf(chain, range.to)];

@@ -8,7 +8,8 @@ import type { Hex } from "../execution/transactions.ts";
 /**
  * Answers a call. An unexpected error is reported to the client as an internal error.
  * @param client - The client's IP address, for per-client limits. Calls without one all count as the same client.
- * @param signal - Is aborted when the client has gone. A long call then throws the signal's reason, because nobody awaits its result.
+ * @param signal - Is aborted when the client has gone. A long call then throws the signal's reason, because nobody
+ *   awaits its result.
  */
 export type Method = (params: readonly unknown[], client?: string, signal?: AbortSignal) => unknown;
 export type Methods = Readonly<Record<string, Method>>;

@@ -76,7 +76,10 @@ export class LevelStore implements Store {
     };
   }
 
-  /** LevelDB only marks a key as deleted. Its space is freed when the file that holds it is rewritten, which this forces. */
+  /**
+   * LevelDB only marks a key as deleted. Its space is freed when the file that holds it is rewritten, which this
+   * forces.
+   */
   compact(prefix: string): Promise<void> {
     return this.database.compactRange(prefix, `${prefix}\uFFFF`);
   }

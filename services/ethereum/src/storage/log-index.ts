@@ -1,9 +1,10 @@
 /**
  * The index of the canonical chain's logs, with which a search reads only the blocks that can match.
  *
- * A _term_ is a property that a log can have: its address, or a topic at one position. For each distinct term in a block, the
- * index has one key, which consists of the term and the block's height. So the keys of a term list its blocks in order, and
- * indexing a block needs no read. The block store writes these keys together with the change of the head.
+ * A _term_ is a property that a log can have: its address, or a topic at one position. For each distinct term in a
+ * block, the index has one key, which consists of the term and the block's height. So the keys of a term list its
+ * blocks in order, and indexing a block needs no read. The block store writes these keys together with the change of
+ * the head.
  */
 
 import { setImmediate as otherEvents } from "node:timers/promises";
@@ -14,7 +15,10 @@ import type { Store } from "./store.ts";
 /** An address or a topic, as hex digits without `0x`. */
 export type LogValue = string;
 
-/** The values that a log may have at each position: first its address, and then its topics. An empty set admits any value. */
+/**
+ * The values that a log may have at each position: first its address, and then its topics. An empty set admits any
+ * value.
+ */
 export type LogPattern = readonly ReadonlySet<LogValue>[];
 
 /** The blocks from `first` to `last`, including both. */
@@ -54,11 +58,11 @@ export function logKeys(block: ExecutedBlock): readonly string[] {
 }
 
 /**
- * Yields the heights from `first` to `last` whose blocks have one of the pattern's values at each position. The caller still
- * has to check the logs, because the values may belong to different logs of the block.
+ * Yields the heights from `first` to `last` whose blocks have one of the pattern's values at each position. The caller
+ * still has to check the logs, because the values may belong to different logs of the block.
  *
- * This is a leapfrog join: each position in turn skips to its first block at or after the current height, until all agree.
- * So the number of steps follows the rarest position, however many blocks the others have.
+ * This is a leapfrog join: each position in turn skips to its first block at or after the current height, until all
+ * agree. So the number of steps follows the rarest position, however many blocks the others have.
  * @throws The signal's reason, once it is aborted.
  */
 export async function* heightsWith(

@@ -9,8 +9,9 @@ const PAGE = 512;
 export class MemoryStore implements Store {
   private readonly values = new Map<string, Uint8Array>();
   /**
-   * The keys of the index of logs in ascending order, as in the leaves of a B-tree. No page is empty, unless it is the only one.
-   * Other keys are rarely listed, and keeping them in order too would make each block a quarter more expensive.
+   * The keys of the index of logs in ascending order, as in the leaves of a B-tree. No page is empty, unless it is the
+   * only one. Other keys are rarely listed, and keeping them in order too would make each block a quarter more
+   * expensive.
    */
   private readonly pages: string[][] = [[]];
 

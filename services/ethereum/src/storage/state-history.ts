@@ -27,7 +27,8 @@ export interface HistoryOptions {
 
 /**
  * The stored blocks that are not final yet, on whatever branch. Any of them may still become canonical without being
- * executed again, so their states must survive pruning. The list is stored with each block, so a restart does not lose it.
+ * executed again, so their states must survive pruning. The list is stored with each block, so a restart does not lose
+ * it.
  */
 interface Unfinalized {
   /** The list is complete only for the blocks above this height, so pruning waits until this height is final. */
@@ -72,7 +73,8 @@ export class StateHistory {
       if (stored !== undefined) await store.write([[UNFINALIZED, undefined]]);
       return undefined;
     }
-    // Without a list, the forks that an earlier run has stored are unknown, so wait until the chain has left them behind.
+    // Without a list, the forks that an earlier run has stored are unknown, so wait until the chain has left them
+    // behind.
     const unknown = { above: numberOf(chain.head) + options.blocks, states: [] };
     // The cast is safe because `recording` wrote these bytes.
     const unfinalized = stored === undefined ? unknown : (JSON.parse(Buffer.from(stored).toString()) as Unfinalized);

@@ -1,8 +1,8 @@
 /**
  * Writes the chain into a backup, and restores it. The backup is a copy of the chain's store at one block: all blocks,
  * receipts and states that the node has. So a restored node executes nothing again, and serves the same history.
- * Nothing in it is verified, so in a consortium only the organisation that took a backup restores it. The others download
- * the chain from that node, which does verify it.
+ * Nothing in it is verified, so in a consortium only the organisation that took a backup restores it. The others
+ * download the chain from that node, which does verify it.
  *
  * The data is a sequence of sections. The first describes the chain's settings, and each later one has a batch of the
  * store's entries. A section is cut into pieces, each of which begins with a byte that says whether more follow.
@@ -26,7 +26,9 @@ export interface GenesisSettings {
   readonly flags: string;
   /** The contents of the genesis file, or "" if the chain has none. */
   readonly genesisFile: string;
-  /** Whether the chain's consensus is Byzantine, so that a restored validator needs a declared restart before it signs. */
+  /**
+   * Whether the chain's consensus is Byzantine, so that a restored validator needs a declared restart before it signs.
+   */
   readonly isByzantine: boolean;
 }
 
@@ -81,7 +83,9 @@ export function backupPieces(
   return pieces;
 }
 
-/** Writes a backup's chain into a new data directory. Resolves to the advice for the operator who will start the node. */
+/**
+ * Writes a backup's chain into a new data directory. Resolves to the advice for the operator who will start the node.
+ */
 export async function restore(
   dataDir: string,
   pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
@@ -119,8 +123,9 @@ export async function restore(
 }
 
 /**
- * Says why a restored validator must not sign the block after `head` yet, or returns "". Other nodes may have kept the blocks
- * that the restore undoes. Without a restart in the genesis file, those would prove that this key has voted twice.
+ * Says why a restored validator must not sign the block after `head` yet, or returns "". Other nodes may have kept the
+ * blocks that the restore undoes. Without a restart in the genesis file, those would prove that this key has voted
+ * twice.
  */
 export async function restartFault(
   store: Store,

@@ -108,8 +108,9 @@ export class InitialSync {
   }
 
   /**
-   * Asks the sources until this node has a verified state, or the chain has proved too short to skip any block. Resolves
-   * to the block of that state and the blocks after it, or to undefined after a conflict or when the node stops.
+   * Asks the sources until this node has a verified state, or the chain has proved too short to skip any block.
+   * Resolves to the block of that state and the blocks after it, or to undefined after a conflict or when the node
+   * stops.
    * @param isFounded - Whether the founders have agreed that the chain is new. Until then they ask each other in vain.
    */
   async download(

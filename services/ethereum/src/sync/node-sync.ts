@@ -1,5 +1,6 @@
 /**
- * Brings a node into its chain before its consensus engine takes part. What that needs depends on where the node comes from:
+ * Brings a node into its chain before its consensus engine takes part. What that needs depends on where the node comes
+ * from:
  *
  * - A node that restarts, or that founds the chain, needs nothing.
  * - A restored node has a full store, but its engine has an empty log. The engine skips to the store's checkpoint.
@@ -70,8 +71,8 @@ export interface NodeSyncOptions extends Pick<DownloadOptions, "originOf"> {
   readonly depth: number;
   readonly prunes: boolean;
   /**
-   * The nodes from which this node downloads, whether or not they are up. The operator must have chosen them, because any
-   * of them that has an early validator set's keys can make a new node report a conflict and stop serving.
+   * The nodes from which this node downloads, whether or not they are up. The operator must have chosen them, because
+   * any of them that has an early validator set's keys can make a new node report a conflict and stop serving.
    */
   readonly sources: () => readonly NodeId[];
   readonly send: (to: NodeId, message: DownloadMessage) => void;

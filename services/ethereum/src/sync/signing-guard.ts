@@ -1,11 +1,11 @@
 /**
  * Keeps a validator from signing twice for one height after it has lost its disk.
  *
- * A validator logs each vote before it sends it. On a new disk that log is gone, and the key may have signed anything up
- * to the moment when the old node died. So the new node abstains until it can tell, without trusting anybody, that the
- * chain has moved beyond what the old node knew. A node never accepts a block whose timestamp is more than `maxAheadMs`
- * in its future. A block that is dated more than that after the new disk's first start was therefore unknown to the old
- * node, which cannot have signed anything on top of it.
+ * A validator logs each vote before it sends it. On a new disk that log is gone, and the key may have signed anything
+ * up to the moment when the old node died. So the new node abstains until it can tell, without trusting anybody, that
+ * the chain has moved beyond what the old node knew. A node never accepts a block whose timestamp is more than
+ * `maxAheadMs` in its future. A block that is dated more than that after the new disk's first start was therefore
+ * unknown to the old node, which cannot have signed anything on top of it.
  */
 
 import { CHAIN_DEFAULTS, type Header } from "@quorate/blockchain";
@@ -14,7 +14,10 @@ import type { Store } from "../storage/store.ts";
 
 /** The prefix of the guard's keys in the store. Backups leave them out, because they describe one disk and one key. */
 export const GUARD_PREFIX = "g";
-/** The key under which a consortium's restored node stores the height of the backup's last block and the restart's name, until it may sign. */
+/**
+ * The key under which a consortium's restored node stores the height of the backup's last block and the restart's name,
+ * until it may sign.
+ */
 export const RESTORED: string = `${GUARD_PREFIX}restored`;
 /** The stored value once the key may sign. Until then, the value is the time of the first start. */
 const RELEASED = "released";

@@ -1,9 +1,9 @@
 /**
  * Gives a new node a recent state without executing the blocks that led to it (state sync, or snap sync).
  *
- * The node first downloads the blocks, as `ChainDownload` decides. That proves a final header, and with it the root of the
- * state. It then downloads the state's trie from that root downwards. Each trie node is requested by its hash, which its
- * parent contains, so a false node is noticed at once.
+ * The node first downloads the blocks, as `ChainDownload` decides. That proves a final header, and with it the root of
+ * the state. It then downloads the state's trie from that root downwards. Each trie node is requested by its hash,
+ * which its parent contains, so a false node is noticed at once.
  *
  * Everything that has been verified stays in the store, so another source, or the next start, continues from there.
  */
@@ -25,8 +25,8 @@ import { type Reference, referencesIn } from "../storage/state-pruning.ts";
 import { ANSWER_ITEMS, isFull, SourceFailure } from "./downloads.ts";
 
 /**
- * The hashes of the empty trie and of empty code. Accounts refer to them, but no node stores them. The kind matters, because
- * the code 0x80 has the hash of the empty trie.
+ * The hashes of the empty trie and of empty code. Accounts refer to them, but no node stores them. The kind matters,
+ * because the code 0x80 has the hash of the empty trie.
  */
 const EMPTY = { accounts: KECCAK256_RLP_S, storage: KECCAK256_RLP_S, code: KECCAK256_NULL_S };
 /** The length of a hash in hex digits. The key of a trie node or of contract code ends with its hash. */
@@ -35,13 +35,13 @@ const HASH_DIGITS = 64;
 const MIX_HASH = 13;
 
 /**
- * Says what is wrong with the payload of a downloaded block, if anything. The block may come from a forged history, which
- * no correct validator has executed.
+ * Says what is wrong with the payload of a downloaded block, if anything. The block may come from a forged history,
+ * which no correct validator has executed.
  */
 export function payloadFault(block: Block, trusted: TrustedBlock | undefined): string | undefined {
   const mixHash = headerFieldsOf(block)[MIX_HASH];
-  // This ties the Ethereum block's hash, which operators know, to all blocks of the engine before it. Without the check,
-  // a forger could put the trusted payload into a block of its own history.
+  // This ties the Ethereum block's hash, which operators know, to all blocks of the engine before it. Without the
+  // check, a forger could put the trusted payload into a block of its own history.
   if (!(mixHash instanceof Uint8Array) || Buffer.compare(mixHash, randomAfter(block.parent)) !== 0) {
     return "has a payload that does not belong to it";
   }

@@ -51,7 +51,9 @@ type Response = SerfVocabulary["Response"];
 
 /** The group id of the Serf process, which is the only process on this transport. */
 const GROUP = 0;
-/** How often the seeds' names are resolved again. An agent that is alone does so sooner, because it is waiting for them. */
+/**
+ * How often the seeds' names are resolved again. An agent that is alone does so sooner, because it is waiting for them.
+ */
 const RESOLVE_MS = 30_000;
 const RESOLVE_ALONE_MS = 2000;
 
@@ -236,8 +238,8 @@ export class Agent {
   }
 
   /**
-   * Tells the gossip process the addresses of its seeds, now and whenever DNS changes them. It then looks for members there for
-   * as long as it runs (gossip-G49).
+   * Tells the gossip process the addresses of its seeds, now and whenever DNS changes them. It then looks for members
+   * there for as long as it runs (gossip-G49).
    */
   async watchSeeds(targets: readonly string[]): Promise<void> {
     if (targets.length === 0) return;

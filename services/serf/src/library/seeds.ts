@@ -6,8 +6,8 @@ import type { Log } from "@quorate/net/log";
 import type { Agent } from "../agent/agent.ts";
 
 /**
- * Resolves once the agent is no longer alone, or has tried each seed once. From then on the gossip process itself looks for the
- * seeds that it misses.
+ * Resolves once the agent is no longer alone, or has tried each seed once. From then on the gossip process itself looks
+ * for the seeds that it misses.
  */
 export async function joinSeeds(agent: Agent, seeds: readonly string[], logger: Log): Promise<void> {
   const isAlone = (): boolean => agent.members().length < 2;

@@ -1,6 +1,6 @@
 /**
- * The public API of the agent that `quorate agent` runs, for a program that is itself a member of a Serf cluster. This file also
- * loads in a browser, as all of `quorate/gossip` does, so it imports the agent only when one is started.
+ * The public API of the agent that `quorate agent` runs, for a program that is itself a member of a Serf cluster. This
+ * file also loads in a browser, as all of `quorate/gossip` does, so it imports the agent only when one is started.
  */
 
 import {
@@ -66,8 +66,8 @@ const UNSUBSCRIBE = "to remove the listener, call the function that is returned"
 const decoder = new TextDecoder();
 
 /**
- * A member of a Serf cluster, beside other programs, `quorate agent` and HashiCorp's `serf agent`. It knows who is alive, and
- * broadcasts events and queries. It needs one port, however large the cluster is.
+ * A member of a Serf cluster, beside other programs, `quorate agent` and HashiCorp's `serf agent`. It knows who is
+ * alive, and broadcasts events and queries. It needs one port, however large the cluster is.
  *
  * Source: Das, Gupta and Motivala, _SWIM_ (2002); Dadgar, Phillips and Currey, _Lifeguard_ (2018); HashiCorp's Serf.
  * @example
@@ -97,11 +97,11 @@ export class SerfAgent {
   }
 
   /**
-   * Opens the agent's port, and joins the cluster of its `seeds`. It resolves when it has the member list of one of them, or when
-   * each has failed once. In that case it logs a warning, starts alone, and keeps trying. Events from before the join are not delivered,
-   * unless they are still spreading.
-   * @throws TypeError or RangeError for a wrong option. QuorateError `address` if the port is in use, `cancelled`, or `unavailable` if you
-   *   have set a `timeoutMs` and it has passed. The port is then free again.
+   * Opens the agent's port, and joins the cluster of its `seeds`. It resolves when it has the member list of one of
+   * them, or when each has failed once. In that case it logs a warning, starts alone, and keeps trying. Events from
+   * before the join are not delivered, unless they are still spreading.
+   * @throws TypeError or RangeError for a wrong option. QuorateError `address` if the port is in use, `cancelled`, or
+   *   `unavailable` if you have set a `timeoutMs` and it has passed. The port is then free again.
    * @example
    * const agent = await SerfAgent.start({ name: "web-1", seeds: ["10.0.0.2", "10.0.0.3"], secret });
    */
@@ -128,8 +128,8 @@ export class SerfAgent {
   }
 
   /**
-   * All members that this one knows, including itself, in no particular order. Those that have failed or left stay in the list
-   * for a day, so look at their `status`. The list is empty once the agent is closed.
+   * All members that this one knows, including itself, in no particular order. Those that have failed or left stay in
+   * the list for a day, so look at their `status`. The list is empty once the agent is closed.
    */
   get members(): SerfMember[] {
     return [...this.agent.members()];
@@ -137,7 +137,8 @@ export class SerfAgent {
 
   /**
    * Replaces this member's tags. The other members learn of that as an `update`.
-   * @throws TypeError if a value is not a string, RangeError if the tags have more than 512 bytes, or QuorateError `closed`.
+   * @throws TypeError if a value is not a string, RangeError if the tags have more than 512 bytes, or QuorateError
+   *   `closed`.
    * @example
    * await agent.setTags({ role: "web", state: "draining" });
    */
@@ -148,8 +149,9 @@ export class SerfAgent {
   }
 
   /**
-   * Broadcasts an event to all members, including this one, and resolves once it is queued for gossip. Each member receives it
-   * at most once. Events can arrive in any order, and some are lost in a burst, and a member that is cut off does not get them later.
+   * Broadcasts an event to all members, including this one, and resolves once it is queued for gossip. Each member
+   * receives it at most once. Events can arrive in any order, and some are lost in a burst, and a member that is cut
+   * off does not get them later.
    * @param payload - Together with the name, it may have 512 bytes.
    * @throws RangeError if the event is too large, or QuorateError `closed`.
    * @example
@@ -162,11 +164,12 @@ export class SerfAgent {
   }
 
   /**
-   * Asks all members, including this one, and resolves to the replies that have arrived within `collectMs`. A reply is one UDP packet,
-   * so it can be lost, and a member without a handler for the query sends none.
+   * Asks all members, including this one, and resolves to the replies that have arrived within `collectMs`. A reply is
+   * one UDP packet, so it can be lost, and a member without a handler for the query sends none.
    * @param payload - Together with the name, the filters and the sender's address, it may have 1,024 bytes.
-   * @throws RangeError if the query is too large, or 1,024 other calls are in progress. QuorateError `cancelled`, `closed`, or `unavailable`
-   *   if you have set a `timeoutMs` that ends before `collectMs`. Members may have handled the query all the same.
+   * @throws RangeError if the query is too large, or 1,024 other calls are in progress. QuorateError `cancelled`,
+   *   `closed`, or `unavailable` if you have set a `timeoutMs` that ends before `collectMs`. Members may have handled
+   *   the query all the same.
    * @example
    * for (const { from, text } of await agent.query("load", "", { tags: { role: "web" } })) console.log(from, text);
    */
@@ -199,8 +202,9 @@ export class SerfAgent {
   }
 
   /**
-   * Calls `listener` whenever a member joins or returns (`join`), leaves (`leave`), fails (`failed`), changes its tags (`update`), or is
-   * removed from the list a day after it has gone (`reap`). Returns a function that removes the listener.
+   * Calls `listener` whenever a member joins or returns (`join`), leaves (`leave`), fails (`failed`), changes its tags
+   * (`update`), or is removed from the list a day after it has gone (`reap`). Returns a function that removes the
+   * listener.
    * @example
    * agent.onMember((change, member) => change === "failed" && console.warn(`${member.name} has failed`));
    */
@@ -226,8 +230,8 @@ export class SerfAgent {
   }
 
   /**
-   * Answers each query with this name by what `handler` returns, which may have 1,024 bytes. If it returns `undefined`, throws or
-   * takes too long, this member sends no reply. Returns a function that removes the handler.
+   * Answers each query with this name by what `handler` returns, which may have 1,024 bytes. If it returns `undefined`,
+   * throws or takes too long, this member sends no reply. Returns a function that removes the handler.
    * @throws TypeError if the name has a handler already, because a member can reply only once.
    * @example
    * agent.onQuery("load", () => String(os.loadavg()[0]));
@@ -241,8 +245,10 @@ export class SerfAgent {
   }
 
   /**
-   * Finishes the replies that handlers are working on, tells the cluster that this member leaves, and releases the port.
-   * @param options - After `timeoutMs`, by default 15 s, the agent stops anyway. The others may then report it as failed.
+   * Finishes the replies that handlers are working on, tells the cluster that this member leaves, and releases the
+   * port.
+   * @param options - After `timeoutMs`, by default 15 s, the agent stops anyway. The others may then report it as
+   *   failed.
    * @example
    * process.on("SIGTERM", () => agent.close());
    */

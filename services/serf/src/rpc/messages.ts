@@ -253,8 +253,8 @@ const NO_MEMBERS = body("members", { members: [] });
 const NO_KEYS = body("keys", { messages: new Map(), keys: new Map(), numNodes: 0, numErr: 0, numResp: 0 });
 
 /**
- * The body that follows an error, for each command whose reply has a body. In Serf's protocol, a refusal has the same form
- * as a success. The only exception is "Authentication required", which never has a body.
+ * The body that follows an error, for each command whose reply has a body. In Serf's protocol, a refusal has the same
+ * form as a success. The only exception is "Authentication required", which never has a body.
  */
 export const EMPTY_REPLIES: ReadonlyMap<string, ReplyBody> = new Map([
   ["join", body("join", { num: 0 })],

@@ -143,7 +143,9 @@ const versions: Pack<Versions> = {
 
 let lastMetadata = bytes.zero;
 
-/** A member's encoded tags. A run of members with the same tags shares one copy, which is then also decoded only once. */
+/**
+ * A member's encoded tags. A run of members with the same tags shares one copy, which is then also decoded only once.
+ */
 const metadata: Pack<Uint8Array> = {
   ...bytes,
   read(reader) {

@@ -1,4 +1,6 @@
-/** The expressions of query filters have Go's syntax. They arrive from the network, so they must match in linear time. */
+/**
+ * The expressions of query filters have Go's syntax. They arrive from the network, so they must match in linear time.
+ */
 
 import { createRequire } from "node:module";
 
@@ -11,7 +13,9 @@ const MAX_EXPANDED_LENGTH = 20_000;
 
 let library: typeof Re2 | undefined;
 
-/** Loads the library at its first use. It is large, an agent runs on every machine, and few agents ever see a filter. */
+/**
+ * Loads the library at its first use. It is large, an agent runs on every machine, and few agents ever see a filter.
+ */
 export function re2(): typeof Re2 {
   // `require` has no types.
   return (library ??= createRequire(import.meta.url)("re2js") as typeof Re2);

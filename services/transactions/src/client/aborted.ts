@@ -100,7 +100,8 @@ export interface Waiting {
  * keeps its class and code, so the application can still recognise it. Errors from the application and its queries stay
  * unchanged.
  * @param participant - The participant that failed, if known.
- * @param isLast - Whether `run` may not call the application's function again. A longer timeout would then bring no retry.
+ * @param isLast - Whether `run` may not call the application's function again. A longer timeout would then bring no
+ *   retry.
  */
 export function explained(error: unknown, participant: string | undefined, awaited: Waiting, isLast = false): unknown {
   if (!isError(error) || error.message.includes(OUTCOME)) return error;

@@ -2,9 +2,9 @@
  * What all runs of one `Transactions` object share: the participants, the idempotency keys, and this process's part in
  * recovery. The coordinator keeps no decisions, because one of the databases stores each of them.
  *
- * A run's databases nest in the order of `participants`. The last is the innermost, so it commits first, and its commit is
- * the decision. That is known before the first branch begins, which matters because a branch's name includes the deciding
- * database, and MariaDB needs that name before the first query.
+ * A run's databases nest in the order of `participants`. The last is the innermost, so it commits first, and its commit
+ * is the decision. That is known before the first branch begins, which matters because a branch's name includes the
+ * deciding database, and MariaDB needs that name before the first query.
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
@@ -142,7 +142,9 @@ export class Coordinator {
     return participant !== undefined && this.directory.forgetAfter(error, participant);
   }
 
-  /** Returns a transaction's outcome, and keeps asking until `signal` aborts. An undecided transaction is aborted first. */
+  /**
+   * Returns a transaction's outcome, and keeps asking until `signal` aborts. An undecided transaction is aborted first.
+   */
   async outcome(tx: TxId, signal: AbortSignal): Promise<Outcome | "forgotten"> {
     const { ledger, decider = "" } = parseTxId(tx)!;
     // Check that our participant of this name is the database that decided the transaction, and refuse only if it

@@ -12,9 +12,9 @@ const OWN_NOTE = "quorate ledger00b waits at ledger00a:1;";
 const OTHER_NOTE = "quorate ledger00a waits at ledger00b:4;";
 
 /**
- * Our run waits in session 1 of `a`, and is idle in session 3 of `b`. Another process's run blocks it with session 2 of `a`,
- * where it has left `otherNote`, and waits for it in session 4 of `b`. A further session queues behind that run, which
- * makes ours the victim.
+ * Our run waits in session 1 of `a`, and is idle in session 3 of `b`. Another process's run blocks it with session 2 of
+ * `a`, where it has left `otherNote`, and waits for it in session 4 of `b`. A further session queues behind that run,
+ * which makes ours the victim.
  */
 function deadlock(t: TestContext, otherNote: string) {
   const state = { notes: [] as readonly string[], errors: [] as unknown[], isWaiting: true };

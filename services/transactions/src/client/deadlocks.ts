@@ -1,13 +1,13 @@
 /**
  * Finds deadlocks across databases, also between processes, and fails one run of each.
  *
- * Each database shows which of its sessions wait for which. It does not know that an idle session belongs to a run that is
- * waiting elsewhere. So a run that has been waiting for a while leaves a _note_ on its idle sessions, which says where. Any
- * process can read the notes and the waits, and join them into one graph (see wait-graph.ts). Each process fails only its
- * own runs. Nothing is sent while no run is slow.
+ * Each database shows which of its sessions wait for which. It does not know that an idle session belongs to a run that
+ * is waiting elsewhere. So a run that has been waiting for a while leaves a _note_ on its idle sessions, which says
+ * where. Any process can read the notes and the waits, and join them into one graph (see wait-graph.ts). Each process
+ * fails only its own runs. Nothing is sent while no run is slow.
  *
- * The databases are not read at the same instant, so one reading may show a cycle that has never existed. A real deadlock
- * stays, so only the edges of two successive readings count.
+ * The databases are not read at the same instant, so one reading may show a cycle that has never existed. A real
+ * deadlock stays, so only the edges of two successive readings count.
  */
 
 import { detached } from "@quorate/calls";
@@ -121,9 +121,9 @@ export class DeadlockDetector {
   }
 
   /**
-   * Handles the waits whose causes a server does not show, such as those behind a migration in MariaDB. If the attempt waits
-   * for such a session, its idle branch on that server briefly does so too. The server then sees the whole cycle, if there
-   * is one, and chooses the victim.
+   * Handles the waits whose causes a server does not show, such as those behind a migration in MariaDB. If the attempt
+   * waits for such a session, its idle branch on that server briefly does so too. The server then sees the whole cycle,
+   * if there is one, and chooses the victim.
    * @param hidden - Pairs of a database's name and a session's id.
    */
   private showToServers(
@@ -172,8 +172,9 @@ export class DeadlockDetector {
   }
 
   /**
-   * A note names its own database too, because one server may hold several. Other versions of Quorate look for exactly this
-   * text and never parse one. So a later form only has to differ, as `quorate2 …` would, and is then invisible to this version.
+   * A note names its own database too, because one server may hold several. Other versions of Quorate look for exactly
+   * this text and never parse one. So a later form only has to differ, as `quorate2 …` would, and is then invisible to
+   * this version.
    */
   private noteOf(database: string, session: string): string {
     return `quorate ${this.databases.ledgerOf(database)} waits at ${session};`;

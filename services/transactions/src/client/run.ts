@@ -1,6 +1,7 @@
 /**
- * One call of `run`. Each attempt runs the work in new transactions of the application's ORMs, and drives the steps of its
- * `Commit`. After a conflict or a lost connection there is another attempt, if the work has not begun or may be repeated.
+ * One call of `run`. Each attempt runs the work in new transactions of the application's ORMs, and drives the steps of
+ * its `Commit`. After a conflict or a lost connection there is another attempt, if the work has not begun or may be
+ * repeated.
  */
 
 import { atMost, checkCall, pause, type Span, startTimer, traced, waitFor } from "@quorate/calls";
@@ -46,15 +47,18 @@ export interface OrmOptions<Participants = unknown, Names extends keyof Particip
 /** The options of `Transactions.run`, apart from `using` and `with`. */
 export interface TransactionRunOptions {
   /**
-   * States that your function is safe to repeat. It is then called again after a conflict, a lost connection or a suspected
-   * deadlock, so it must load the entities that it changes. Default: the client's `retry`, or else false.
+   * States that your function is safe to repeat. It is then called again after a conflict, a lost connection or a
+   * suspected deadlock, so it must load the entities that it changes. Default: the client's `retry`, or else false.
    */
   readonly retry?: boolean | undefined;
-  /** Timeout for all attempts together, at most an hour. When it expires, running statements are cancelled. `run` returns at most 5 s later, even if a database does not answer. Default 10 s. */
+  /**
+   * Timeout for all attempts together, at most an hour. When it expires, running statements are cancelled. `run`
+   * returns at most 5 s later, even if a database does not answer. Default 10 s.
+   */
   readonly timeoutMs?: number | undefined;
   /**
-   * Rolls the transaction back and cancels its running statements; `run` then rejects with QuorateError `cancelled`. Once
-   * the decision has been requested, the signal has no effect, and `run` reports the real outcome.
+   * Rolls the transaction back and cancels its running statements; `run` then rejects with QuorateError `cancelled`.
+   * Once the decision has been requested, the signal has no effect, and `run` reports the real outcome.
    */
   readonly signal?: AbortSignal | undefined;
   /**
@@ -189,7 +193,9 @@ export class Run<T> {
     this.contender.end();
   }
 
-  /** An unknown outcome is returned and not thrown, because whatever an attempt throws means that it was rolled back. */
+  /**
+   * An unknown outcome is returned and not thrown, because whatever an attempt throws means that it was rolled back.
+   */
   private async retry(): Promise<Committed<T> | OutcomeUnknown> {
     const { key, deadlineMs, stop } = this.plan;
     for (let backoffs = 0; ;) {
@@ -199,7 +205,8 @@ export class Run<T> {
         stop.check();
         return (key === "" ? undefined : await this.earlierResult(deadlineMs)) ?? (await this.attempt(progress));
       } catch (error) {
-        // Any other error would tell the caller that nothing is committed, and a retry would repeat the committed writes.
+        // Any other error would tell the caller that nothing is committed, and a retry would repeat the committed
+        // writes.
         const split = progress.tx?.enlistments.find(({ branch }) => branch?.mayHaveCommitted);
         if (split !== undefined) throw earlyCommit(split.name, error);
         const { signal } = stop;
@@ -212,8 +219,8 @@ export class Run<T> {
         signal.throwIfAborted();
         const mayRetry = this.mayRetry(error, progress);
         // A pool may be full of dead connections although its database is healthy. Each attempt removes only one, so we
-        // back off linearly here instead of exponentially. Some backoff is still needed, because a pooler whose database
-        // is down also hands out connections that fail at once.
+        // back off linearly here instead of exponentially. Some backoff is still needed, because a pooler whose
+        // database is down also hands out connections that fail at once.
         const wasDead = progress.tx?.enlistments.some(({ isBeginning }) => isBeginning);
         const pauseMs = wasDead ? this.attempts / 2 : 10 * 2 ** backoffs++;
         const waitMs = Math.min(LONGEST_PAUSE_MS, pauseMs) * (0.5 + Math.random());
@@ -243,11 +250,12 @@ export class Run<T> {
     const { id, decider } = starting instanceof Promise ? await starting : starting;
     const { participants, deadlocks } = coordinator;
     const idleMs = Math.ceil(Math.max(1, deadlineMs - performance.now()));
-    // Giving up a wait for a row lock breaks a deadlock, but fails the attempt. So we do that only if the run may retry.
+    // Giving up a wait for a row lock breaks a deadlock, but fails the attempt. So we do that only if the run may
+    // retry.
     const limits: BranchLimits = { lockMs: this.job.mayRepeat ? Math.ceil(idleMs / 2) : idleMs, idleMs, level };
     let fail: ((reason: unknown) => void) | undefined;
-    // Do not assign this function straight to `stop.listener`. V8 would then allocate it in the old generation, where it
-    // would keep the whole attempt in memory until the next full garbage collection.
+    // Do not assign this function straight to `stop.listener`. V8 would then allocate it in the old generation, where
+    // it would keep the whole attempt in memory until the next full garbage collection.
     const interrupt = (reason: unknown) => fail?.(reason);
     stop.listener = interrupt;
     const onHookError = (err: unknown): void => {
@@ -327,7 +335,8 @@ export class Run<T> {
   /** Whether another attempt may succeed. */
   private mayRetry(error: unknown, progress: Progress): boolean {
     const { tx } = progress;
-    // Whatever the application's function throws may come from anywhere, so only the participants' own errors count then.
+    // Whatever the application's function throws may come from anywhere, so only the participants' own errors count
+    // then.
     const isTransient =
       error !== tx?.thrown && (error instanceof LostCommit || error instanceof Deadlock || isTemporary(error));
     if (tx === undefined) return isTransient;

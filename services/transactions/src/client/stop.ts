@@ -1,6 +1,6 @@
 /**
- * Stops a call when its signal aborts or its client closes. Most calls are never stopped and wait for nothing that takes
- * an `AbortSignal`, so this class creates one only on demand. That would cost as much as a query.
+ * Stops a call when its signal aborts or its client closes. Most calls are never stopped and wait for nothing that
+ * takes an `AbortSignal`, so this class creates one only on demand. That would cost as much as a query.
  */
 export class Stop {
   /** The error that the call rejects with, once it has been stopped. */

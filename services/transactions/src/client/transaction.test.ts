@@ -7,8 +7,8 @@ import { Transaction } from "./transaction.ts";
 type Name = "outer" | "inner";
 
 /**
- * Ends the transactions of two ORMs that keep changes in memory. The before-commit hook of `hooked` changes an entity of
- * `changed`. Resolves to the number of changes that were never saved.
+ * Ends the transactions of two ORMs that keep changes in memory. The before-commit hook of `hooked` changes an entity
+ * of `changed`. Resolves to the number of changes that were never saved.
  */
 async function endWithHook(hooked: Name, changed: Name): Promise<number> {
   const unsaved = { outer: 0, inner: 0 };

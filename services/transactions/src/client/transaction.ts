@@ -26,8 +26,8 @@ type Type = OpenParticipant["type"];
 type BranchOf<T extends Type> = Awaited<ReturnType<Extract<OpenParticipant, { type: T }>["begin"]>>;
 
 /**
- * What the function of `Transactions.run` receives. Under each database's name it has a _handle_, which is the transaction
- * object of that database's ORM. You can destructure all its members.
+ * What the function of `Transactions.run` receives. Under each database's name it has a _handle_, which is the
+ * transaction object of that database's ORM. You can destructure all its members.
  */
 export type DistributedTransaction<
   Participants = unknown,
@@ -37,7 +37,9 @@ export type DistributedTransaction<
 };
 
 interface TransactionCalls {
-  /** The name of this attempt, for `Transactions.visible`. The name of its commit also ends with the deciding database. */
+  /**
+   * The name of this attempt, for `Transactions.visible`. The name of its commit also ends with the deciding database.
+   */
   readonly id: TxId;
   /**
    * The part of the transaction at the service of this name.
@@ -47,9 +49,9 @@ interface TransactionCalls {
   readonly http: (name: string) => HttpWork;
   /**
    * Calls `hook` once this transaction has committed, before `run` resolves. Hooks run in order, outside the run.
-   * A hook runs at most once: not if this attempt aborts, if its outcome is `unknown`, or if the process dies first. Its
-   * error does not make `run` reject; it goes to the `logger`. A rollback to a savepoint does not drop the hook.
-   * It may use any database, whereas an ORM's own transaction hooks must use only their own.
+   * A hook runs at most once: not if this attempt aborts, if its outcome is `unknown`, or if the process dies first.
+   * Its error does not make `run` reject; it goes to the `logger`. A rollback to a savepoint does not drop the hook. It
+   * may use any database, whereas an ORM's own transaction hooks must use only their own.
    * @throws QuorateError `refused` if the transaction's work has ended
    * @example
    * tx.afterCommit(() => cache.delete("orders"));
@@ -60,8 +62,8 @@ interface TransactionCalls {
 export interface HttpWork {
   /**
    * Adds a JSON value that the service applies if the transaction commits. The value is sent with the prepare request.
-   * @throws QuorateError `participant` if no HTTP participant has this name, or `refused` if the transaction has ended. The service
-   *   has received nothing then.
+   * @throws QuorateError `participant` if no HTTP participant has this name, or `refused` if the transaction has ended.
+   *   The service has received nothing then.
    * @example
    * await tx.http("billing").add({ invoice: 7 });
    */
@@ -80,7 +82,9 @@ export interface Job<T> {
   /** Makes a call in the async context in which `run` was called. */
   readonly outside: ReturnType<typeof captureContext>;
   readonly work: (tx: DistributedTransaction) => PromiseLike<T>;
-  /** The ORMs to enlist, in the order of `participants`. Runs that took connections in different orders could deadlock. */
+  /**
+   * The ORMs to enlist, in the order of `participants`. Runs that took connections in different orders could deadlock.
+   */
   readonly orms: readonly {
     readonly name: string;
     readonly adapter: Adapter<unknown, unknown>;
@@ -107,7 +111,8 @@ export interface AttemptOptions extends Naming {
 
 /**
  * How long an attempt that yields in a deadlock lets its statement run. The statement only waits for a lock, which the
- * rollback of the other branches helps to free. Deadlocks come in series, and each cancellation needs a further connection.
+ * rollback of the other branches helps to free. Deadlocks come in series, and each cancellation needs a further
+ * connection.
  */
 const YIELD_MS = 1000;
 /** How often each ORM may be flushed before we assume that their hooks will never stop making changes. */
@@ -149,8 +154,8 @@ export class Transaction<T = unknown> {
   timedOutAt: string | undefined;
   private readonly options: AttemptOptions;
   /**
-   * How many unsaved changes each ORM had right after its own flush or vote. Its own hooks have left those, and an ordinary
-   * transaction would not save them either. Any further change comes from another ORM's hook.
+   * How many unsaved changes each ORM had right after its own flush or vote. Its own hooks have left those, and an
+   * ordinary transaction would not save them either. Any further change comes from another ORM's hook.
    */
   private readonly leftOver = new Map<JobOrm, number>();
   private hasReturned = false;
@@ -171,7 +176,10 @@ export class Transaction<T = unknown> {
     );
   }
 
-  /** Whether the run and this attempt's function have ended. Timers that inherit its async context may then use the pools. */
+  /**
+   * Whether the run and this attempt's function have ended. Timers that inherit its async context may then use the
+   * pools.
+   */
   get isOver(): boolean {
     return this.hasCommitted || (this.job.hasEnded === true && (this.hasReturned || this.hasThrown));
   }
@@ -191,8 +199,8 @@ export class Transaction<T = unknown> {
   }
 
   /**
-   * Opens the ORMs' transactions, calls the application's function, and resolves to its result when all ORMs have sent their
-   * `COMMIT`. Once an ORM has been called, failures go to `interrupt`.
+   * Opens the ORMs' transactions, calls the application's function, and resolves to its result when all ORMs have sent
+   * their `COMMIT`. Once an ORM has been called, failures go to `interrupt`.
    */
   async perform(): Promise<T> {
     for (const { name, adapter } of this.job.orms) {
@@ -237,8 +245,8 @@ export class Transaction<T = unknown> {
   }
 
   /**
-   * Notes an error that a participant has raised, so that the run is retried if it is temporary. A statement that gave up
-   * on a lock before our own limit has asked not to wait, and a retry would make it wait after all.
+   * Notes an error that a participant has raised, so that the run is retried if it is temporary. A statement that gave
+   * up on a lock before our own limit has asked not to wait, and a retry would make it wait after all.
    */
   noteFailure(name: string, error: unknown, waitedMs: number): void {
     if (isLockRefusal(error) && waitedMs < this.limits.lockMs - 1) return;
@@ -269,8 +277,8 @@ export class Transaction<T = unknown> {
   }
 
   /**
-   * Tells the ORMs the outcome, once all branches have ended. Resolves when they have run their hooks and released their
-   * connections. An ORM that is still waiting for its pool is left behind, and will roll back by itself.
+   * Tells the ORMs the outcome, once all branches have ended. Resolves when they have run their hooks and released
+   * their connections. An ORM that is still waiting for its pool is left behind, and will roll back by itself.
    */
   finish(hasCommitted: boolean): Promise<unknown> {
     this.hasCommitted = hasCommitted;
@@ -299,7 +307,9 @@ export class Transaction<T = unknown> {
     return this.noted(name, begun);
   }
 
-  /** Opens each ORM's transaction within the one before, so that the function runs in the async contexts of them all. */
+  /**
+   * Opens each ORM's transaction within the one before, so that the function runs in the async contexts of them all.
+   */
   private open(index: number, handles: DistributedTransaction, resolve: (value: T) => void): void {
     const enlistment = this.enlistments[index];
     if (enlistment === undefined) return void scopes.run({ tx: this }, () => this.work(handles, resolve));
@@ -327,8 +337,8 @@ export class Transaction<T = unknown> {
   }
 
   /**
-   * Lets the ORMs' transaction functions return, innermost first, and waits for the `COMMIT` of each. So a before-commit hook
-   * finds the outer transactions still open, as it would if they were ordinary ones.
+   * Lets the ORMs' transaction functions return, innermost first, and waits for the `COMMIT` of each. So a
+   * before-commit hook finds the outer transactions still open, as it would if they were ordinary ones.
    */
   private async collectVotes(handles: DistributedTransaction): Promise<void> {
     const { orms } = this.job;
@@ -336,7 +346,8 @@ export class Transaction<T = unknown> {
       await this.enlistments[index]!.endFunction();
       if (orms.length === 1) return;
       this.leftOver.set(orms[index]!, unsavedIn(handles, orms[index]!));
-      // The hooks that have just run may have changed another ORM's entities in memory. An outer ORM can still save them.
+      // The hooks that have just run may have changed another ORM's entities in memory. An outer ORM can still save
+      // them.
       await this.flush(handles, orms.slice(0, index));
       const late = orms.slice(index).find((orm) => this.needsFlush(handles, orm));
       if (late !== undefined) throw new QuorateError("aborted", `${LATE_CHANGE} ${late.name}: ${HOOK_ADVICE}`);

@@ -46,8 +46,8 @@ export interface TransactionsOptions<Participants extends Addresses = Addresses>
   /**
    * The databases and services by name. A database is `{ url, orm }`, and a service is a URL.
    *
-   * The order of the databases matters: their transactions nest in it. The last is the innermost, so it commits first, and
-   * stores the decision. The others need prepared transactions.
+   * The order of the databases matters: their transactions nest in it. The last is the innermost, so it commits first,
+   * and stores the decision. The others need prepared transactions.
    */
   readonly participants: Participants;
   /**
@@ -55,11 +55,13 @@ export interface TransactionsOptions<Participants extends Addresses = Addresses>
    * write would commit alone. Reads are refused too, so this suits tests. Default false.
    */
   readonly strict?: boolean | undefined;
-  /** The default for the `retry` option of `run`. Set it only if all your functions are safe to repeat. Default false. */
+  /**
+   * The default for the `retry` option of `run`. Set it only if all your functions are safe to repeat. Default false.
+   */
   readonly retry?: boolean | undefined;
   /**
-   * Maximum number of Quorate's own connections to each participant, not counting two for recovery. In a database they look up
-   * keys and outcomes, while your transactions use your own pool. Default 20.
+   * Maximum number of Quorate's own connections to each participant, not counting two for recovery. In a database they
+   * look up keys and outcomes, while your transactions use your own pool. Default 20.
    */
   readonly connections?: number | undefined;
   /**
@@ -132,29 +134,31 @@ export class Transactions<Participants extends Addresses = Addresses> {
   /**
    * Calls `hook` after the surrounding run has committed, as `tx.afterCommit` does. Outside {@link run} there
    * is no commit to wait for, so it calls `hook` at once and awaits it.
-   * @throws QuorateError `refused` if the surrounding run has failed or is committing, or outside `run` the error of `hook`
+   * @throws QuorateError `refused` if the surrounding run has failed or is committing, or outside `run` the error of
+   *   `hook`
    * @example
    * await transactions.afterCommit(() => mailer.send(confirmation));
    */
   async afterCommit(hook: () => unknown): Promise<void> {
-    // A failed run counts even if it is over, because one of its tasks may be about to announce work that was rolled back.
+    // A failed run counts even if it is over, because one of its tasks may be about to announce work that was rolled
+    // back.
     const tx = scopes.getStore()?.tx;
     if (!(tx instanceof Transaction) || (tx.hasCommitted && tx.job.hasEnded)) await hook();
     else tx.afterCommit(hook);
   }
 
   /**
-   * Opens a transaction of your ORM in each database, calls `work` with their handles, and commits all of them or none. A query
-   * that does not use a handle is no part of the transaction. `work` is called at most once, unless you pass `retry`.
-   * Put side effects such as mail into {@link afterCommit}. Each call is a transaction of its own, even within
+   * Opens a transaction of your ORM in each database, calls `work` with their handles, and commits all of them or none.
+   * A query that does not use a handle is no part of the transaction. `work` is called at most once, unless you pass
+   * `retry`. Put side effects such as mail into {@link afterCommit}. Each call is a transaction of its own, even within
    * another `run`. To make a function a part of your transaction, pass it the handles.
    *
    * @returns The result of `work`, once the transaction has committed.
    * @throws `OutcomeUnknown` if the deciding database stopped answering during the commit. Then the transaction may
-   *   have committed: ask {@link outcome} before you repeat it, or use the `key` option. After any other error nothing was
-   *   committed. That is the error of `work`, or a QuorateError: `aborted`, `participant`, `cancelled`, `closed`, or
-   *   `unavailable` after `timeoutMs`. The one exception is a statement that commits by itself in a MariaDB or MySQL that
-   *   is the last database, such as `TRUNCATE`. The error then has the `outcome` `unknown`.
+   *   have committed: ask {@link outcome} before you repeat it, or use the `key` option. After any other error nothing
+   *   was committed. That is the error of `work`, or a QuorateError: `aborted`, `participant`, `cancelled`, `closed`,
+   *   or `unavailable` after `timeoutMs`. The one exception is a statement that commits by itself in a MariaDB or MySQL
+   *   that is the last database, such as `TRUNCATE`. The error then has the `outcome` `unknown`.
    * @example
    * await transactions.run(async ({ shop, stock }) => {
    *   await shop.insert(orders).values({ item: "lamp" });
@@ -193,12 +197,13 @@ export class Transactions<Participants extends Addresses = Addresses> {
   }
 
   /**
-   * Finds out what became of a transaction whose `run` rejected with `OutcomeUnknown`. If it is still undecided, this call
-   * aborts it. Outcomes are forgotten after a day.
+   * Finds out what became of a transaction whose `run` rejected with `OutcomeUnknown`. If it is still undecided, this
+   * call aborts it. Outcomes are forgotten after a day.
    * @param tx - The error's `tx`.
    * @param options - `timeoutMs` is 10 s by default.
    * @throws QuorateError `unavailable` if the deciding database does not answer, `refused` if it is not one that this
-   *   client uses, `cancelled` or `closed`. The call may have aborted the transaction all the same, and is safe to repeat.
+   *   client uses, `cancelled` or `closed`. The call may have aborted the transaction all the same, and is safe to
+   *   repeat.
    * @example
    * if (error instanceof OutcomeUnknown) console.log(await transactions.outcome(error.tx));
    */
@@ -210,13 +215,14 @@ export class Transactions<Participants extends Addresses = Addresses> {
   }
 
   /**
-   * Waits until the changes of a committed run can be read in all databases. They commit one after another, so a job that
-   * the run has queued in one database may start before its rows have appeared in another. Call this first in such a job.
+   * Waits until the changes of a committed run can be read in all databases. They commit one after another, so a job
+   * that the run has queued in one database may start before its rows have appeared in another. Call this first in such
+   * a job.
    * @param tx - The run's `tx.id`, which you put into the job.
-   * @param options - `participants` names the databases that the job will read, and is all of them by default. `timeoutMs`
-   *   is 10 s by default.
-   * @throws QuorateError `unavailable` if a branch is still prepared after `timeoutMs`, `participant` if a database cannot be
-   *   asked, `cancelled` or `closed`. The call changes nothing, and is safe to repeat.
+   * @param options - `participants` names the databases that the job will read, and is all of them by default.
+   *   `timeoutMs` is 10 s by default.
+   * @throws QuorateError `unavailable` if a branch is still prepared after `timeoutMs`, `participant` if a database
+   *   cannot be asked, `cancelled` or `closed`. The call changes nothing, and is safe to repeat.
    * @example
    * await transactions.visible(job.data.tx);
    */
@@ -246,7 +252,8 @@ export class Transactions<Participants extends Addresses = Addresses> {
   }
 
   /**
-   * Returns this object's counters, and the branches in doubt that its recovery saw at the last poll. It sends no query.
+   * Returns this object's counters, and the branches in doubt that its recovery saw at the last poll. It sends no
+   * query.
    * @example
    * if (transactions.stats().oldestInDoubtMs > 60_000) console.error("a branch has held its locks for a minute");
    */
@@ -264,10 +271,11 @@ export class Transactions<Participants extends Addresses = Addresses> {
   }
 
   /**
-   * Refuses further calls, waits for the running ones, stops recovery and closes Quorate's own connections. Your pools stay open.
-   * @param options - After `timeoutMs`, the remaining runs are rolled back and reject with QuorateError `closed`, or with
-   *   `OutcomeUnknown` if their commit has been requested. Closing the connections may take another second. By default, `close`
-   *   waits until each run has ended, which its own `timeoutMs` ensures.
+   * Refuses further calls, waits for the running ones, stops recovery and closes Quorate's own connections. Your pools
+   * stay open.
+   * @param options - After `timeoutMs`, the remaining runs are rolled back and reject with QuorateError `closed`, or
+   *   with `OutcomeUnknown` if their commit has been requested. Closing the connections may take another second. By
+   *   default, `close` waits until each run has ended, which its own `timeoutMs` ensures.
    * @throws TypeError or RangeError for an invalid option
    * @example
    * await transactions.close({ timeoutMs: 5000 });

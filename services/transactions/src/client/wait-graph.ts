@@ -1,7 +1,8 @@
 /**
- * Who waits for whom, in all databases together. The nodes are sessions, and there are two kinds of edge. A _lock_ leads from
- * a waiting session to one that blocks it in the same database. A _note_ leads from a run's idle session to the session in
- * which that run is waiting. Each database finds the cycles that consist only of its locks, so we look for those with a note.
+ * Who waits for whom, in all databases together. The nodes are sessions, and there are two kinds of edge. A _lock_
+ * leads from a waiting session to one that blocks it in the same database. A _note_ leads from a run's idle session to
+ * the session in which that run is waiting. Each database finds the cycles that consist only of its locks, so we look
+ * for those with a note.
  */
 
 export type Edge = readonly [from: string, to: string];
@@ -32,11 +33,12 @@ export class WaitGraph {
   }
 
   /**
-   * Chooses one run of each deadlock, and returns the sessions in which those runs wait. Every process that sees the same
-   * graph makes the same choice.
+   * Chooses one run of each deadlock, and returns the sessions in which those runs wait. Every process that sees the
+   * same graph makes the same choice.
    *
-   * The victim is the run that blocks the fewest sessions in its idle database. If one run has locked in the wrong order,
-   * its opponent has all the others queued behind it. Rejecting the opponent would only put the next of them in its place.
+   * The victim is the run that blocks the fewest sessions in its idle database. If one run has locked in the wrong
+   * order, its opponent has all the others queued behind it. Rejecting the opponent would only put the next of them in
+   * its place.
    */
   victims(): ReadonlySet<string> {
     const waiters = successorsOf(this.locks.map(([from, to]) => [to, from]));

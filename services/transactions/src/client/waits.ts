@@ -32,14 +32,14 @@ import type { DeadlockDetector, Watched } from "./deadlocks.ts";
  */
 const PROBE_TIMES = { usual: { probeMs: 20, answerMs: 1000 }, afterYield: { probeMs: 2, answerMs: 100 } } as const;
 /**
- * After a transaction has rolled back to break a deadlock, the client uses the shorter times in `PROBE_TIMES.afterYield`
- * for this long.
+ * After a transaction has rolled back to break a deadlock, the client uses the shorter times in
+ * `PROBE_TIMES.afterYield` for this long.
  */
 const AFTER_YIELD_MS = 2000;
 const LONGEST_PROBE_MS = 250;
 /**
- * A statement counts as slow once it and its attempt are this old. The statement's limit is short because deadlocks come in
- * series: the next run in a queue has already waited long when it reaches the lock that closes the next cycle.
+ * A statement counts as slow once it and its attempt are this old. The statement's limit is short because deadlocks
+ * come in series: the next run in a queue has already waited long when it reaches the lock that closes the next cycle.
  */
 const SLOW = { statementMs: 100, attemptMs: 500 } as const;
 

@@ -1,6 +1,6 @@
 /**
- * All that is specific to an ORM: where its pool is, and how it runs a function in a transaction. The parameters describe
- * only the members that we call, so the handles get their types from the application's own version of the ORM.
+ * All that is specific to an ORM: where its pool is, and how it runs a function in a transaction. The parameters
+ * describe only the members that we call, so the handles get their types from the application's own version of the ORM.
  */
 
 import { MAX_TIMEOUT_MS } from "@quorate/commit/ledger";
@@ -122,8 +122,8 @@ export function fromKysely<Handle>(
 }
 
 /**
- * Enlists Prisma 7 or 8. The handle and the options are those of an interactive transaction. The run's `timeoutMs` takes
- * the place of Prisma 7's `maxWait` and `timeout`, unless you pass them in `with`.
+ * Enlists Prisma 7 or 8. The handle and the options are those of an interactive transaction. The run's `timeoutMs`
+ * takes the place of Prisma 7's `maxWait` and `timeout`, unless you pass them in `with`.
  * @param pool - The pool of `pg` or `mariadb` that you gave to Prisma.
  * @throws TypeError unless `pool` is a pool
  * @example
@@ -207,7 +207,8 @@ export function fromMikroOrm<Manager extends MikroManager>(
     open(work, options) {
       const flushedWork = async (fork: Manager): Promise<void> => {
         await work(fork);
-        // The run has flushed. Skip the flush that follows, whose hooks would be outside the other databases' transactions.
+        // The run has flushed. Skip the flush that follows, whose hooks would be outside the other databases'
+        // transactions.
         fork.flush = async () => void Reflect.deleteProperty(fork, "flush");
       };
       // Within another transaction, MikroORM would only set a savepoint. Its REQUIRES_NEW does not help, because that
@@ -221,8 +222,8 @@ export function fromMikroOrm<Manager extends MikroManager>(
       const fork: Manager = Object(handle);
       const uow = fork.getUnitOfWork(false);
       uow.computeChangeSets();
-      // Fields count too, because an after-hook may have left an entity changed, as one that decrypts a column does. A field
-      // with `onUpdate` does not count, because the computation itself changes it.
+      // Fields count too, because an after-hook may have left an entity changed, as one that decrypts a column does. A
+      // field with `onUpdate` does not count, because the computation itself changes it.
       const fields = uow
         .getChangeSets()
         .flatMap(({ payload, meta }) =>
@@ -242,7 +243,9 @@ function onPool<Handle, Options>(caller: string, pool: unknown, open: Open<Handl
   return new Orm({ pool: () => wrapped, open });
 }
 
-/** Begins a transaction on a plain driver's connection, calls the work, and then commits or rolls back, as an ORM would. */
+/**
+ * Begins a transaction on a plain driver's connection, calls the work, and then commits or rolls back, as an ORM would.
+ */
 async function transact<Connection extends PooledConnection>(
   begin: readonly string[],
   connecting: Promise<Connection>,

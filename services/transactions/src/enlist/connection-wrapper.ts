@@ -1,7 +1,7 @@
 /**
- * A wrapper stands for a pool's real connection during one transaction. It shows each statement to the enlistment, which
- * answers it, refuses it, or lets it pass. Each transaction gets a new wrapper, so a handle that outlives its run cannot
- * write into the transaction of the connection's next user.
+ * A wrapper stands for a pool's real connection during one transaction. It shows each statement to the enlistment,
+ * which answers it, refuses it, or lets it pass. Each transaction gets a new wrapper, so a handle that outlives its run
+ * cannot write into the transaction of the connection's next user.
  *
  * This file knows the drivers' calling conventions. The rules are in enlistment.ts.
  */
@@ -50,7 +50,10 @@ export class ConnectionWrapper {
   isReleased = false;
   private readonly owner: WrapperOwner;
   private readonly giveBack: (real: unknown) => unknown;
-  /** The listeners to remove at the release. An ORM treats each wrapper as a new connection, and adds its listeners again. */
+  /**
+   * The listeners to remove at the release. An ORM treats each wrapper as a new connection, and adds its listeners
+   * again.
+   */
   private readonly listeners: [string, Listener][] = [];
   /** The texts of named statements, which `pg` needs only once. It never learns those that we send with a label. */
   private readonly texts = new Map<string | undefined, string>();

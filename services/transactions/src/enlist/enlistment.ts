@@ -51,17 +51,22 @@ export class Enlistment implements WrapperOwner {
   /** Resolves when the ORM's transaction function may return, which lets the ORM commit. */
   readonly worked: Deferred = deferred();
   state: "opening" | "active" | "voted" | "rolledBack" = "opening";
-  /** Whether the pool has lent a connection on which the branch has not begun. It stays true if that connection is dead. */
+  /**
+   * Whether the pool has lent a connection on which the branch has not begun. It stays true if that connection is dead.
+   */
   isBeginning = false;
   /**
-   * Whether we may have kept the application from cleaning up its session, as by releasing an advisory lock in `finally`.
-   * The connection is then destroyed at its release, because the pool's next user would inherit that state.
+   * Whether we may have kept the application from cleaning up its session, as by releasing an advisory lock in
+   * `finally`. The connection is then destroyed at its release, because the pool's next user would inherit that state.
    */
   isCutShort = false;
   private readonly tx: Attempt;
   private readonly database: Database;
   private readonly adapter: Adapter<unknown, unknown>;
-  /** The wrapper on which the branch has begun. Before that, an ORM may take other connections, for example to set itself up. */
+  /**
+   * The wrapper on which the branch has begun. Before that, an ORM may take other connections, for example to set
+   * itself up.
+   */
   private wrapper: ConnectionWrapper | undefined;
   /** Whether the ORM has the answer to its `COMMIT` or `ROLLBACK`. */
   private isAnswered = false;
@@ -77,7 +82,10 @@ export class Enlistment implements WrapperOwner {
     this.pool = pool;
   }
 
-  /** Opens the ORM's transaction, and calls `onOpen` within it. It stays open until the application's function has ended. */
+  /**
+   * Opens the ORM's transaction, and calls `onOpen` within it. It stays open until the application's function has
+   * ended.
+   */
   open(options: unknown, onOpen: (handle: unknown) => void): void {
     this.ended = scopes.run({ tx: this.tx, enlistment: this }, () => this.transact(options, onOpen));
   }
@@ -145,10 +153,14 @@ export class Enlistment implements WrapperOwner {
     if (wrapper === this.wrapper && !isClean) wrapper.link.destroy();
   }
 
-  /** Is called when the application's function or a before-commit hook uses the pool and not its handle. Returns an error if it must not. */
+  /**
+   * Is called when the application's function or a before-commit hook uses the pool and not its handle. Returns an
+   * error if it must not.
+   */
   onBypass(): Error | undefined {
     const { tx } = this;
-    // The function goes on after a timeout, when its library has forgotten the transaction. Its writes would commit alone.
+    // The function goes on after a timeout, when its library has forgotten the transaction. Its writes would commit
+    // alone.
     if (tx.hasAborted && !tx.isOver && this.adapter.isAmbient) return ended();
     if (!tx.job.isStrict || tx.isOver) return undefined;
     const reason = `a query has bypassed the handle of ${this.name}, and would commit alone: use the handle, or wrap the query in transactions.outside()`;
@@ -189,7 +201,10 @@ export class Enlistment implements WrapperOwner {
     if (this.state === "opening") this.state = "active";
   }
 
-  /** Answers a `COMMIT` or a `ROLLBACK`. A rollback never fails, because its error would hide the reason for the rollback. */
+  /**
+   * Answers a `COMMIT` or a `ROLLBACK`. A rollback never fails, because its error would hide the reason for the
+   * rollback.
+   */
   private async end(branch: DatabaseBranch, isCommit: boolean, isFromOrm: boolean): Promise<void> {
     if (isCommit) await this.vote();
     else if (this.state === "voted") await this.tx.decided.promise.catch(() => {});

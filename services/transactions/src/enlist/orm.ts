@@ -19,11 +19,15 @@ export interface Adapter<Handle, Options> {
   readonly optionsForRetry?: (options: unknown) => object;
   /** Whether queries find their transaction through the async context, and use the pool if there is none. */
   readonly isAmbient?: boolean;
-  /** Whether the branch votes before the ORM's `COMMIT`, for an ORM that would call its commit hooks even if that failed. */
+  /**
+   * Whether the branch votes before the ORM's `COMMIT`, for an ORM that would call its commit hooks even if that
+   * failed.
+   */
   readonly votesEarly?: boolean;
   /**
-   * Whether the wrapper must replace methods of the real connection, for an ORM that evicts any object which the pool's events
-   * have not shown to it. Such an ORM must itself refuse the queries of a handle whose connection it has released.
+   * Whether the wrapper must replace methods of the real connection, for an ORM that evicts any object which the pool's
+   * events have not shown to it. Such an ORM must itself refuse the queries of a handle whose connection it has
+   * released.
    */
   readonly needsRealConnection?: boolean;
 }

@@ -1,6 +1,6 @@
 /**
- * Wraps the method with which the application's pool lends a connection. While `run` opens an ORM's transaction, that ORM
- * gets its connection behind a wrapper. Every other caller gets the plain connection.
+ * Wraps the method with which the application's pool lends a connection. While `run` opens an ORM's transaction, that
+ * ORM gets its connection behind a wrapper. Every other caller gets the plain connection.
  */
 
 import { AsyncLocalStorage } from "node:async_hooks";
@@ -40,7 +40,10 @@ export function captureContext(): <T>(work: () => Promise<T>) => Promise<T> {
   return (work) => new Promise((resolve) => (calls.push(() => resolve(work())), wake()));
 }
 
-/** A wrapped connection has a method under this key, which releases the wrapper and passes the real connection to its argument. */
+/**
+ * A wrapped connection has a method under this key, which releases the wrapper and passes the real connection to its
+ * argument.
+ */
 export const UNWRAP: unique symbol = Symbol("unwrap");
 
 const wrapped = new WeakSet<object>();

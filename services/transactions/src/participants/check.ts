@@ -12,7 +12,10 @@ export interface Checked {
 
 /** Timeout of the check. It is longer than the connection timeout. */
 const CHECK_MS = 10_000;
-/** PostgreSQL's error codes when another process creates the same table at the same time, or uses one that needs an upgrade. */
+/**
+ * PostgreSQL's error codes when another process creates the same table at the same time, or uses one that needs an
+ * upgrade.
+ */
 const CREATION_RACES: readonly string[] = ["23505", "42P07", "42710", "55P03"];
 const ATTEMPTS = 10;
 

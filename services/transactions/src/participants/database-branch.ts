@@ -1,6 +1,6 @@
 /**
- * What the branches in PostgreSQL and in MariaDB have in common. A branch usually runs on a connection of the application's
- * pool, so it must either leave the session as an ordinary transaction would, or destroy the connection.
+ * What the branches in PostgreSQL and in MariaDB have in common. A branch usually runs on a connection of the
+ * application's pool, so it must either leave the session as an ordinary transaction would, or destroy the connection.
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
@@ -65,11 +65,15 @@ const READ_ONLY_SERVER = ["25006", "ER_OPTION_PREVENTS_STATEMENT"];
 
 export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptions> implements Branch {
   readonly link: Link;
-  /** How long a rollback waits behind a running statement. Then it cancels that statement, which costs the connection. */
+  /**
+   * How long a rollback waits behind a running statement. Then it cancels that statement, which costs the connection.
+   */
   cancelAfterMs = 100;
   /** Whether the branch has ended, and has left nothing of its own on the connection. */
   isReusable = false;
-  /** Whether one of the application's statements has ended the transaction, and so may have committed a part of the run. */
+  /**
+   * Whether one of the application's statements has ended the transaction, and so may have committed a part of the run.
+   */
   mayHaveCommitted = false;
   /** Is called once when the branch no longer needs its connection. */
   onEnd: (() => void) | undefined;
@@ -112,12 +116,15 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
   /** Returns the server's id of the branch's session. It does not use the branch's connection, which may be waiting. */
   abstract session(): Promise<string | undefined>;
 
-  /** Attaches short texts to this idle session, which other sessions can find. They end with the branch, at the latest. */
+  /**
+   * Attaches short texts to this idle session, which other sessions can find. They end with the branch, at the latest.
+   */
   abstract note(notes: readonly string[]): Promise<unknown>;
 
   /**
-   * Makes this idle session wait briefly for other branches' sessions, in a way that the server's own search for deadlocks
-   * sees. Resolves to whether the server has chosen this session as a victim. Only servers with hidden waits need this.
+   * Makes this idle session wait briefly for other branches' sessions, in a way that the server's own search for
+   * deadlocks sees. Resolves to whether the server has chosen this session as a victim. Only servers with hidden waits
+   * need this.
    */
   waitFor?(sessions: readonly string[]): Promise<boolean>;
 
@@ -125,8 +132,8 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
   abstract write(sql: string): Promise<unknown>;
 
   /**
-   * Reports whether the branch has written. If it has not, it needs no prepare before `settle`. Returns a promise only if
-   * the database must be asked. That includes the wait behind an open cursor, which a timeout can then still abort.
+   * Reports whether the branch has written. If it has not, it needs no prepare before `settle`. Returns a promise only
+   * if the database must be asked. That includes the wait behind an open cursor, which a timeout can then still abort.
    * @throws if the branch may have lost its locks
    */
   vote(): Vote | Promise<Vote> {
@@ -154,8 +161,9 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
   protected abstract finish(outcome: Outcome): Promise<void>;
 
   /**
-   * Asks the server to stop the running statement. This takes a second connection, because a server reads nothing from the
-   * first while it works. If we only closed the first, the server would hold the locks until the statement has ended.
+   * Asks the server to stop the running statement. This takes a second connection, because a server reads nothing from
+   * the first while it works. If we only closed the first, the server would hold the locks until the statement has
+   * ended.
    */
   protected abstract cancel(): Promise<void>;
 

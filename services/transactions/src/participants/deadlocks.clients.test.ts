@@ -1,4 +1,6 @@
-/** Deadlocks across databases among runs without `retry`. Each run has a client of its own, as in separate processes. */
+/**
+ * Deadlocks across databases among runs without `retry`. Each run has a client of its own, as in separate processes.
+ */
 
 import assert from "node:assert/strict";
 import { beforeEach, test, type TestContext } from "node:test";
@@ -24,12 +26,17 @@ const FOUND = /deadlock across databases: lock rows in one order/;
 /** Long enough for several readings of the waits. */
 const WATCHED_MS = 2500;
 
-/** Cancels the runs when their test has ended, so that a deadlock that is not found fails the test instead of hanging it. */
+/**
+ * Cancels the runs when their test has ended, so that a deadlock that is not found fails the test instead of hanging
+ * it.
+ */
 let testEnd: AbortSignal;
 
 type Step = readonly [database: string, statement: string];
 
-/** A run that has taken its first step. `finish` lets it take the others and commit, and resolves to its error or "". */
+/**
+ * A run that has taken its first step. `finish` lets it take the others and commit, and resolves to its error or "".
+ */
 interface Paused {
   readonly finish: () => Promise<string>;
 }

@@ -57,7 +57,9 @@ async function listed(): Promise<readonly string[]> {
   });
 }
 
-/** Begins the deciding branch. Without its claim, recovery would take the others for a dead client's, and abort them. */
+/**
+ * Begins the deciding branch. Without its claim, recovery would take the others for a dead client's, and abort them.
+ */
 async function claimed(id: string, decider: "orders" | "stock"): Promise<Branch> {
   const branch = await { orders, stock }[decider].begin(id, { ...limits, idleMs: 60_000 });
   await branch.claim();

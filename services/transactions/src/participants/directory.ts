@@ -18,16 +18,19 @@ import { checkedPassword, type PasswordFunction } from "./passwords.ts";
 
 export interface ParticipantAddress {
   /**
-   * The participant's URL, such as `postgres://app@db1:5432/shop`. Quorate opens a few connections of its own to a database,
-   * so that recovery never waits for your pool. If your ORM goes through a pooler such as PgBouncer, give the server's direct
-   * address here. `undefined`, as from a missing environment variable, is a `TypeError`.
+   * The participant's URL, such as `postgres://app@db1:5432/shop`. Quorate opens a few connections of its own to a
+   * database, so that recovery never waits for your pool. If your ORM goes through a pooler such as PgBouncer, give the
+   * server's direct address here. `undefined`, as from a missing environment variable, is a `TypeError`.
    */
   readonly url: string | undefined;
-  /** Your ORM or pool for the same database, such as `fromDrizzle(db)`. Without it, runs get no handle for this database. */
+  /**
+   * Your ORM or pool for the same database, such as `fromDrizzle(db)`. Without it, runs get no handle for this
+   * database.
+   */
   readonly orm?: Orm | undefined;
   /**
-   * Where the password comes from, if `url` has none: `env:NAME`, `file:PATH`, or for a database a function. The function
-   * is called for each new connection, so it suits short-lived tokens.
+   * Where the password comes from, if `url` has none: `env:NAME`, `file:PATH`, or for a database a function. The
+   * function is called for each new connection, so it suits short-lived tokens.
    */
   readonly secret?: string | PasswordFunction;
 }

@@ -1,4 +1,6 @@
-/** Settings with which a database may lose branches in a crash or fail-over, or mislead those who read its binary log. */
+/**
+ * Settings with which a database may lose branches in a crash or fail-over, or mislead those who read its binary log.
+ */
 
 /**
  * Reads the MariaDB and MySQL variables that {@link mariaDbWarnings} checks. A server lists only the variables that it
@@ -8,14 +10,14 @@ export const MARIADB_VARIABLES = `SHOW GLOBAL VARIABLES WHERE Variable_name LIKE
   OR Variable_name IN ('innodb_flush_log_at_trx_commit', 'log_bin', 'sync_binlog', 'version')`;
 
 /**
- * The binary log gets an XA branch's rows at its prepare, and its outcome later. Most change feeds ignore that outcome, and a
- * dump that begins in between has the rows neither in itself nor in the log after it.
+ * The binary log gets an XA branch's rows at its prepare, and its outcome later. Most change feeds ignore that outcome,
+ * and a dump that begins in between has the rows neither in itself nor in the log after it.
  */
 const FEEDS_AND_DUMPS =
   "a change feed may deliver rows that never commit, and a restore from a dump and the log may lose rows";
 /**
- * After a crash, MariaDB does not bring its XA branches into line with its binary log (MDEV-21469), as MySQL does. Recovery
- * cannot make up for that, because it does not see what the log has.
+ * After a crash, MariaDB does not bring its XA branches into line with its binary log (MDEV-21469), as MySQL does.
+ * Recovery cannot make up for that, because it does not see what the log has.
  */
 const REPLICAS = "a crash of this MariaDB can stop its replicas";
 

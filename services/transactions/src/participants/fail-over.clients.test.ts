@@ -1,4 +1,6 @@
-/** A fail-over of PostgreSQL to a replica that lacks the end of the log, a missing standby, and connections that hang. */
+/**
+ * A fail-over of PostgreSQL to a replica that lacks the end of the log, a missing standby, and connections that hang.
+ */
 
 import assert from "node:assert/strict";
 import { after, before, test, type TestContext } from "node:test";

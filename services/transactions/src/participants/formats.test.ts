@@ -1,6 +1,6 @@
 /**
- * Stored samples of what other versions of Quorate, and applications' HTTP services, read. If one of these tests fails, a
- * deployment would too: keep the old form, and give the new one a new version.
+ * Stored samples of what other versions of Quorate, and applications' HTTP services, read. If one of these tests fails,
+ * a deployment would too: keep the old form, and give the new one a new version.
  */
 
 import assert from "node:assert/strict";

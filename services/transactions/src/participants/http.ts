@@ -1,6 +1,6 @@
 /**
- * An HTTP service as a participant. It implements five requests, which docs/guides/transactions-run.md describes. It must
- * persist prepared work, and a list of its commits for a day.
+ * An HTTP service as a participant. It implements five requests, which docs/guides/transactions-run.md describes. It
+ * must persist prepared work, and a list of its commits for a day.
  */
 
 import { isError, messageOf } from "@quorate/kernel";
@@ -12,7 +12,9 @@ import { checkIdentity } from "./identity.ts";
 import { type Branch, type Participant, ParticipantError, type ParticipantOptions } from "./participant.ts";
 import { isTemporary } from "./temporary.ts";
 
-/** The version of the requests. It is a part of their paths, so that a service refuses one that it does not implement. */
+/**
+ * The version of the requests. It is a part of their paths, so that a service refuses one that it does not implement.
+ */
 const VERSION = "v1";
 const REQUEST_MS = 5000;
 /** After this time, a client verifies the service's identity again before it begins a branch. */

@@ -17,7 +17,10 @@ for (const [name, type] of [
   ["a", "postgres"],
   ["m", "mariadb"],
 ] as const) {
-  /** Checks the participant, and then begins a branch while its address leads to `database`. Resolves to the error, or "". */
+  /**
+   * Checks the participant, and then begins a branch while its address leads to `database`. Resolves to the error, or
+   * "".
+   */
   const beginAt = async (database: string): Promise<string> => {
     const [candidate] = candidatesOf({ [name]: addresses[name] });
     const { identity } = await checkParticipant(candidate!);

@@ -1,6 +1,6 @@
 /**
- * Isolation across databases, as docs/guides/transactions-run.md describes it. In each case a second transaction runs in the
- * middle of a first one, so that no serial order explains the result if both commit.
+ * Isolation across databases, as docs/guides/transactions-run.md describes it. In each case a second transaction runs
+ * in the middle of a first one, so that no serial order explains the result if both commit.
  */
 
 import assert from "node:assert/strict";

@@ -31,7 +31,10 @@ const AS_TEXT = { rowsAsArray: true, nestTables: false, typeCast: (field: { stri
 export class Link {
   readonly real: DriverConnection;
   readonly driver: "pg" | "mysql2" | "mariadb";
-  /** An object that identifies the database session. A pool of `mariadb` wraps the same session in a new object each time. */
+  /**
+   * An object that identifies the database session. A pool of `mariadb` wraps the same session in a new object each
+   * time.
+   */
   readonly session: object;
   /** Is set by {@link destroy}, and resolves when the driver knows that the connection is gone. */
   closed: Promise<unknown> | undefined;
@@ -57,7 +60,9 @@ export class Link {
     return this.running > 0 || this.hasGivenUp;
   }
 
-  /** Counts a statement as running until the first call of the returned function, which passes its arguments to `done`. */
+  /**
+   * Counts a statement as running until the first call of the returned function, which passes its arguments to `done`.
+   */
   track(done: Callback): Callback {
     let hasEnded = false;
     this.running++;
@@ -97,7 +102,10 @@ export class Link {
     });
   }
 
-  /** Resolves to the rows of all statements in `sql`. In PostgreSQL, their columns must be text and have different names. */
+  /**
+   * Resolves to the rows of all statements in `sql`. In PostgreSQL, their columns must be text and have different
+   * names.
+   */
   async rows(sql: string): Promise<readonly (readonly string[])[]> {
     // The casts are safe because these are the shapes of the drivers' results.
     if (this.driver !== "pg") return (await this.send({ sql, ...AS_TEXT })) as string[][];
@@ -126,7 +134,8 @@ export class Link {
     const { real } = this;
     real.on("error", () => {});
     const ending = this.driver === "pg" ? real.end() : undefined;
-    // Left to themselves, the drivers would wait for the server, and `mysql2` would never answer its running statements.
+    // Left to themselves, the drivers would wait for the server, and `mysql2` would never answer its running
+    // statements.
     real.connection?.stream.destroy();
     const socket = real.stream ?? real.__tests?.getSocket();
     socket?.destroy(new Error("Connection terminated, because its transaction could not end normally"));

@@ -1,4 +1,6 @@
-/** The list-append workload for the isolation checker. Each element is a new row, so each missed append is a phantom. */
+/**
+ * The list-append workload for the isolation checker. Each element is a new row, so each missed append is a phantom.
+ */
 
 import { randomInt } from "node:crypto";
 

@@ -1,10 +1,10 @@
 /**
- * A branch of a transaction in MariaDB or MySQL. These servers have no settings that end with a transaction. So the branch
- * saves those that it changes in user variables, and restores them at its end.
+ * A branch of a transaction in MariaDB or MySQL. These servers have no settings that end with a transaction. So the
+ * branch saves those that it changes in user variables, and restores them at its end.
  *
- * A branch that prepares is an XA transaction. The deciding branch is an ordinary one, because a MariaDB with a binary log
- * brings an acknowledged `XA COMMIT … ONE PHASE` back from a crash as prepared. Unlike XA, an ordinary transaction does not
- * refuse the statements that end it, so the deciding branch has two guards:
+ * A branch that prepares is an XA transaction. The deciding branch is an ordinary one, because a MariaDB with a binary
+ * log brings an acknowledged `XA COMMIT … ONE PHASE` back from a crash as prepared. Unlike XA, an ordinary transaction
+ * does not refuse the statements that end it, so the deciding branch has two guards:
  *
  * - Autocommit is off. So if the server rolls the transaction back, the statements queued behind that commit nothing.
  * - It begins with a savepoint, and decides only if that still exists. Nothing can prevent an implicit commit, as by
@@ -45,7 +45,9 @@ const OWN_LOCK = "concat('quorate ', connection_id())";
 /** What a branch must know about its connection. */
 export interface MariaDbSession {
   readonly isMariaDb: boolean;
-  /** Whether the server fails a transaction that locks a row which has changed since its snapshot, as MariaDB 11.6 does. */
+  /**
+   * Whether the server fails a transaction that locks a row which has changed since its snapshot, as MariaDB 11.6 does.
+   */
   readonly checksSnapshots: boolean;
   /** Whether a lock wait that times out rolls back the whole transaction. */
   readonly rollsBackOnTimeout: boolean;
@@ -113,8 +115,9 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
     this.hasWritten ||= Object(result).affectedRows > 0;
     const isTimeout = this.options.rollsBackOnTimeout && hasCause(error, "ER_LOCK_WAIT_TIMEOUT");
     if (isError(error) && (isTimeout || hasCause(error, ...ROLLED_BACK))) this.failure ??= error;
-    // The status reveals most implicit commits at once, before further writes, and before a lost connection can hide them.
-    // The driver `mysql2` reports it with each result. `mariadb` keeps only the latest, which may be a later statement's.
+    // The status reveals most implicit commits at once, before further writes, and before a lost connection can hide
+    // them. The driver `mysql2` reports it with each result. `mariadb` keeps only the latest, which may be a later
+    // statement's.
     const latest = this.link.isBusy ? undefined : Object(this.link.real.info).status;
     const status: number = Object(result).serverStatus ?? latest ?? IN_TRANSACTION;
     if (this.hasSavepoint && !error && (status & IN_TRANSACTION) === 0) this.onEarlyEnd();
@@ -227,7 +230,9 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
     return this.options.cancelSession(this.sessionLock);
   }
 
-  /** Ends a branch that is not prepared. If its run has committed, the branch has written nothing, so nothing is lost. */
+  /**
+   * Ends a branch that is not prepared. If its run has committed, the branch has written nothing, so nothing is lost.
+   */
   private async rollBack(): Promise<void> {
     const { link } = this;
     if (this.hasSavepoint && this.isUsed) {
@@ -240,7 +245,10 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
     await link.send(this.restore);
   }
 
-  /** Fails a deciding branch whose transaction has ended too early. Unless an error explains that, it may have committed. */
+  /**
+   * Fails a deciding branch whose transaction has ended too early. Unless an error explains that, it may have
+   * committed.
+   */
   private onEarlyEnd(): Error {
     this.mayHaveCommitted ||= this.failure === undefined;
     return (this.failure ??= this.error("a statement has ended the transaction"));
@@ -270,7 +278,9 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
     }
   }
 
-  /** Returns the requests that run statements in order. MariaDB takes them in one compound statement, which MySQL lacks. */
+  /**
+   * Returns the requests that run statements in order. MariaDB takes them in one compound statement, which MySQL lacks.
+   */
   private together(...statements: readonly string[]): readonly string[] {
     return this.options.isMariaDb ? [`BEGIN NOT ATOMIC ${statements.join("; ")}; END`] : statements;
   }

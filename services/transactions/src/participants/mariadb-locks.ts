@@ -14,7 +14,9 @@ const LOCK_STATE = /\block\b/;
 /** Lists the sessions that wait for a metadata lock, as behind a migration. The server does not say who holds it. */
 const HIDDEN_WAITS = "SELECT id AS id FROM information_schema.processlist WHERE state LIKE 'Waiting for % lock'";
 const TRX = "information_schema.innodb_trx";
-/** Joins each waiting transaction `w` with its blockers `b`. In MariaDB, all that hold only shared locks have the id 0. */
+/**
+ * Joins each waiting transaction `w` with its blockers `b`. In MariaDB, all that hold only shared locks have the id 0.
+ */
 const BLOCKERS = {
   mariadb: `information_schema.innodb_lock_waits JOIN ${TRX} w ON w.trx_requested_lock_id = requested_lock_id
     JOIN ${TRX} b ON b.trx_id = blocking_trx_id AND b.trx_id <> 0`,
@@ -22,8 +24,9 @@ const BLOCKERS = {
     JOIN ${TRX} b ON b.trx_id = blocking_engine_transaction_id`,
 };
 /**
- * InnoDB answers from a copy of its lists, and renews that copy only after 100 ms without a reader. So all our processes
- * take turns, and pause first. The transaction puts the reader itself into the copy, which shows whether that is new.
+ * InnoDB answers from a copy of its lists, and renews that copy only after 100 ms without a reader. So all our
+ * processes take turns, and pause first. The transaction puts the reader itself into the copy, which shows whether that
+ * is new.
  */
 const BEFORE_READING = [
   "DO GET_LOCK('quorate reads lock waits', 2), SLEEP(0.11)",

@@ -1,5 +1,6 @@
 /**
- * MariaDB or MySQL as a participant, which prepares through XA. All tables must use InnoDB. Two quirks of MariaDB shape this code.
+ * MariaDB or MySQL as a participant, which prepares through XA. All tables must use InnoDB. Two quirks of MariaDB shape
+ * this code.
  *
  * While the session that prepared a branch is open, other sessions cannot end the branch: they are told that it does
  * not exist. So that error does not prove that the branch has ended. Only the list of prepared branches and the marker
@@ -447,7 +448,9 @@ export class MariaDbParticipant implements Participant, Database {
     return this.query<Row>([[text, values]]);
   }
 
-  /** Runs one of recovery's reads. A long timeout would keep recovery waiting after a server that had vanished is back. */
+  /**
+   * Runs one of recovery's reads. A long timeout would keep recovery waiting after a server that had vanished is back.
+   */
   private quickRows<Row extends RowDataPacket>(text: string, values: readonly unknown[]): Promise<readonly Row[]> {
     return this.query<Row>([[text, values]], Math.min(this.queryMs, ANSWER_MS));
   }

@@ -40,8 +40,9 @@ export class OldMarkers {
   }
 
   /**
-   * Removes the marker rows of `txs`, and old decisions. A sweep passes each list from {@link oldestFollowing}, and finally an
-   * empty one. Until then, only the decisions up to the last of `txs` are removed, so that no row is read again and again.
+   * Removes the marker rows of `txs`, and old decisions. A sweep passes each list from {@link oldestFollowing}, and
+   * finally an empty one. Until then, only the decisions up to the last of `txs` are removed, so that no row is read
+   * again and again.
    */
   async forget(txs: readonly TxId[], ageMs: number): Promise<void> {
     const last = txs.toSorted().at(-1);

@@ -50,8 +50,8 @@ export interface ParticipantOptions {
   readonly name: string;
   readonly url: string;
   /**
-   * The identity of the database as its check has found it. Each new connection must lead to a database with this identity.
-   * It is undefined before that check.
+   * The identity of the database as its check has found it. Each new connection must lead to a database with this
+   * identity. It is undefined before that check.
    */
   readonly identity?: string | undefined;
   /** The current password. It may change, so participants read it again for each new connection. */

@@ -1,6 +1,6 @@
 /**
- * Passwords that come from a function, such as the short-lived tokens of IAM logins. The function is called for each new
- * connection. Neither driver does that by itself when it connects to a URL, so these helpers attach the function.
+ * Passwords that come from a function, such as the short-lived tokens of IAM logins. The function is called for each
+ * new connection. Neither driver does that by itself when it connects to a URL, so these helpers attach the function.
  */
 
 import { detached } from "@quorate/calls";

@@ -1,4 +1,6 @@
-/** The ORM's pool goes through PgBouncer. Our own statements must not queue there behind the runs that wait for them. */
+/**
+ * The ORM's pool goes through PgBouncer. Our own statements must not queue there behind the runs that wait for them.
+ */
 
 import assert from "node:assert/strict";
 import { after, before, beforeEach, test, type TestContext } from "node:test";

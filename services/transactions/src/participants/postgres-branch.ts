@@ -17,8 +17,8 @@ import { lacksPreparedSlot } from "./temporary.ts";
 const VOTE = `SELECT CASE WHEN txid_current_if_assigned() IS NOT NULL THEN 'written'
   WHEN current_setting('transaction_read_only') = 'on' THEN 'unwritable' ELSE 'unwritten' END AS vote`;
 /**
- * Ends the application's part of the transaction. Its deferred triggers fire first, so that they still see its role. Our
- * tables need the login's role, and a prepared transaction can be ended only by the role that has prepared it.
+ * Ends the application's part of the transaction. Its deferred triggers fire first, so that they still see its role.
+ * Our tables need the login's role, and a prepared transaction can be ended only by the role that has prepared it.
  */
 const END_USER_WORK = `SET CONSTRAINTS ALL IMMEDIATE; ${AS_LOGIN}`;
 /** The statement that makes the commit wait for the disk, even if the session has turned `synchronous_commit` off. */
@@ -59,8 +59,8 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
     const { lockMs, idleMs, level } = limits;
     const timeouts = Object.entries({ lock_timeout: lockMs, idle_in_transaction_session_timeout: idleMs });
     const first = timeouts.map(([name, ms]) => `SHOW ${name}; SET LOCAL ${name} = ${ms}`);
-    // The idle timeout does not apply while a session receives a query or sends a result. Only TCP keepalives detect a dead
-    // link then. TCP sends none while data is unacknowledged, so that case needs its own timeout.
+    // The idle timeout does not apply while a session receives a query or sends a result. Only TCP keepalives detect a
+    // dead link then. TCP sends none while data is unacknowledged, so that case needs its own timeout.
     first.push(`SET LOCAL tcp_keepalives_idle = ${Math.ceil(idleMs / 1000)}; SET LOCAL tcp_keepalives_interval = 1`);
     if (hasUserTimeout) first.push(`SET LOCAL tcp_user_timeout = ${idleMs}`);
     if (level !== undefined) first.push(`SET TRANSACTION ISOLATION LEVEL ${level}; SHOW role`);
@@ -140,14 +140,14 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
   async commit(markers: readonly string[] = []): Promise<CommitAnswer> {
     const mark = marking("decides", [branchId(this.options.tx, this.options.participant), ...markers]);
     try {
-      // Deferred triggers may take so long that recovery sees the prepared branches, and must know that we are alive. And a
-      // decision for other branches must be on disk before those commit.
+      // Deferred triggers may take so long that recovery sees the prepared branches, and must know that we are alive.
+      // And a decision for other branches must be on disk before those commit.
       await this.end(markers.length > 0 ? `${this.takeClaim}; ${mark}; ${DURABLE}; COMMIT` : `${mark}; COMMIT`);
     } catch (error) {
       if (error instanceof ParticipantError) throw error;
       if (!isServerError(error)) return "unknown";
-      // A transaction that is still open has failed before its `COMMIT`, as on a deferred constraint. Reading the marker row
-      // would take another connection, and those of a pooler may all be waiting for this run's locks.
+      // A transaction that is still open has failed before its `COMMIT`, as on a deferred constraint. Reading the
+      // marker row would take another connection, and those of a pooler may all be waiting for this run's locks.
       if ((await this.link.send("SELECT").catch(codeOf)) === IN_FAILED_TRANSACTION) throw error;
       return { error };
     }
@@ -157,8 +157,8 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
   }
 
   protected async askVote(): Promise<Vote> {
-    // A branch that has failed counts as written, so that the attempt to commit it reports the failure. The cast is safe
-    // because the query has no other results.
+    // A branch that has failed counts as written, so that the attempt to commit it reports the failure. The cast is
+    // safe because the query has no other results.
     return ((await this.unlessFailed(VOTE))[0]?.[0] ?? "written") as Vote;
   }
 
@@ -189,8 +189,8 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
   /** Sends the request that prepares or commits the branch. */
   private async end(sql: string): Promise<readonly (readonly string[])[]> {
     const link = this.activeLink();
-    // If the wait for a synchronous standby is cancelled, the server only sends a warning. We recognise that warning by its
-    // `routine` field, because its text depends on the server's language.
+    // If the wait for a synchronous standby is cancelled, the server only sends a warning. We recognise that warning by
+    // its `routine` field, because its text depends on the server's language.
     const onNotice = ({ routine }: { routine?: string }) => (this.isOnlyLocal ||= routine === "SyncRepWaitForLSN");
     link.real.on("notice", onNotice);
     try {

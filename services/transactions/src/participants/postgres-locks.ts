@@ -32,8 +32,8 @@ export function claimKey(tx: string): string {
 
 /**
  * Lists the statements that wait behind this session. It first clears the statistics snapshot, because within a
- * transaction the server would keep returning its first list of sessions. The application's role may not be allowed to see
- * the statements, so the query leaves that role within a savepoint.
+ * transaction the server would keep returning its first list of sessions. The application's role may not be allowed to
+ * see the statements, so the query leaves that role within a savepoint.
  */
 export const BLOCKED: string = `SAVEPOINT quorate_probe; ${AS_LOGIN}; SELECT pg_stat_clear_snapshot();
   WITH RECURSIVE waits AS (

@@ -1,8 +1,8 @@
 import type pg from "pg";
 
 /**
- * Several statements of ours in one request to PostgreSQL. Its result is their rows as text. A query of the driver would build
- * a result object for each statement, which costs more than the server needs to run most of them.
+ * Several statements of ours in one request to PostgreSQL. Its result is their rows as text. A query of the driver
+ * would build a result object for each statement, which costs more than the server needs to run most of them.
  *
  * The methods are the object's own properties, because a tracer may copy it with `...` to add a comment to its text.
  */

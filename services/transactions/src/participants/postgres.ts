@@ -2,9 +2,9 @@
  * PostgreSQL as a participant, through prepared transactions. If those are turned off, it can still be the last
  * database, which decides.
  *
- * Each branch inserts a marker row into `quorate_tx.branches` as part of its own transaction. So the row is visible if and
- * only if the branch has committed, even if an administrator ended it. In the deciding database, the
- * row is the commit decision.
+ * Each branch inserts a marker row into `quorate_tx.branches` as part of its own transaction. So the row is visible if
+ * and only if the branch has committed, even if an administrator ended it. In the deciding database, the row is the
+ * commit decision.
  */
 
 import { randomUUID } from "node:crypto";
@@ -65,7 +65,10 @@ const WRITABLE =
  * that waits for recovery to end prepared branches.
  */
 const READ_LOCK_MS = 2000;
-/** Makes a statement read marker rows in the order of their keys. The planner would often read the whole table for a batch. */
+/**
+ * Makes a statement read marker rows in the order of their keys. The planner would often read the whole table for a
+ * batch.
+ */
 const BY_KEY = "SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off";
 /** Describes a session. All columns are text, because the application may have replaced the driver's parsers. */
 const SESSION = `${AS_LOGIN}; SELECT (${IDENTITY}), current_user::text, pg_backend_pid()::text,
@@ -85,8 +88,9 @@ const REMEDIES: Readonly<Record<string, string>> = {
 
 const NO_SLOT = "too many transactions are prepared: see quorate tx list, or raise max_prepared_transactions";
 /**
- * Runs that wait for a lock can fill a pooler's pool. If we shared that pool, recovery and the search for deadlocks would
- * queue behind the very runs that wait for them. This is no error, because a proxy without a pool looks the same to us.
+ * Runs that wait for a lock can fill a pooler's pool. If we shared that pool, recovery and the search for deadlocks
+ * would queue behind the very runs that wait for them. This is no error, because a proxy without a pool looks the same
+ * to us.
  */
 const SHARED_POOL =
   'its url leads through the same pooler as its ORM, so after a crash or in a deadlock, waiting runs can fill that pool and stall until they time out: use the direct address of the server as its url, and keep the pooler for the ORM (see "PgBouncer and other poolers" in the guide to deploying transactions)';
@@ -301,7 +305,9 @@ export class PostgresParticipant implements Participant, Database {
     }
   }
 
-  /** Warns if our own connections get the same pool as this one. A pooler has a pool for each database name and user. */
+  /**
+   * Warns if our own connections get the same pool as this one. A pooler has a pool for each database name and user.
+   */
   private checkPool({ real }: Link): void {
     if (this.warn === undefined) return;
     // This client never connects. It only resolves our address as the driver does, with all defaults.

@@ -9,7 +9,8 @@
  *   connect while `branches` is locked. The first client inserts the row, so that two databases that ran the same
  *   migration still have different identities.
  * - `keys` holds the idempotency keys.
- * - `versions` lists the versions that the tables have reached, in MariaDB and MySQL only. In PostgreSQL, a function returns the version.
+ * - `versions` lists the versions that the tables have reached, in MariaDB and MySQL only. In PostgreSQL, a function
+ *   returns the version.
  */
 
 import { messageOf } from "@quorate/kernel";
@@ -99,7 +100,8 @@ function mariaDbStatements(schema: string, user: string | undefined): readonly s
     `CREATE TABLE IF NOT EXISTS ${schema}.keys (
   ${KEY_COLUMNS},
   at timestamp NOT NULL DEFAULT current_timestamp, INDEX (at)) ENGINE=InnoDB`,
-    // These two come last, because the statements are no transaction here. An upgrade that was interrupted is then repeated.
+    // These two come last, because the statements are no transaction here. An upgrade that was interrupted is then
+    // repeated.
     `CREATE TABLE IF NOT EXISTS ${schema}.versions (version int PRIMARY KEY) ENGINE=InnoDB`,
     `INSERT IGNORE INTO ${schema}.versions VALUES (${TRANSACTION_TABLES.version})`,
   ];

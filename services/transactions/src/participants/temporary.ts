@@ -8,7 +8,8 @@ import { codeOf, ParticipantError } from "./participant.ts";
 export class Yielded extends ParticipantError {}
 
 const CODES = new Set([
-  // PostgreSQL: serialization failure, deadlock, lock timeout, shutdown, crash of the server, start, too many connections.
+  // PostgreSQL: serialization failure, deadlock, lock timeout, shutdown, crash of the server, start, too many
+  // connections.
   "40001",
   "40P01",
   "55P03",

@@ -1,4 +1,7 @@
-/** Which versions of our tables a starting instance accepts. client/src/store/upgrade.clients.test.ts tests an upgrade under load. */
+/**
+ * Which versions of our tables a starting instance accepts. client/src/store/upgrade.clients.test.ts tests an upgrade
+ * under load.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,7 +17,10 @@ for (const type of ["postgres", "mariadb"] as const) {
     const url = withPassword(urlOf(type, "versions"), SERVERS[type].password);
     const { version } = TRANSACTION_TABLES;
     t.after(() => void Object.assign(TRANSACTION_TABLES, { version }));
-    /** Starts an instance of a later release, and returns the tables' version afterwards. Both are relative to this release. */
+    /**
+     * Starts an instance of a later release, and returns the tables' version afterwards. Both are relative to this
+     * release.
+     */
     const start = async (later: number): Promise<number> => {
       Object.assign(TRANSACTION_TABLES, { version: version + later });
       await checkParticipant({ name: "v", type, url, secret: "" });

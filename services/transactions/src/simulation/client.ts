@@ -1,4 +1,7 @@
-/** A simulated client process. It runs the production steps of one commit, or asks for one outcome, and may crash at any point. */
+/**
+ * A simulated client process. It runs the production steps of one commit, or asks for one outcome, and may crash at any
+ * point.
+ */
 
 import type { TxId } from "@quorate/commit";
 import {

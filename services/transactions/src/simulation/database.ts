@@ -1,4 +1,6 @@
-/** A model of a database with its driver. It has branches and marker rows, but no data of the application and no locks. */
+/**
+ * A model of a database with its driver. It has branches and marker rows, but no data of the application and no locks.
+ */
 
 import type { Outcome, TxId } from "@quorate/commit";
 import {

@@ -1,6 +1,6 @@
 /**
- * A simulated instance of the application, from one start to the next crash. It runs the production recovery against the
- * model databases, by its own clock.
+ * A simulated instance of the application, from one start to the next crash. It runs the production recovery against
+ * the model databases, by its own clock.
  *
  * This process is not plain data (K2), because tasks are generators, and it keeps its context between steps (K1). The
  * simulator allows both. The model checker cannot run it.
@@ -46,7 +46,9 @@ export class SimulatedInstance implements Process<InstanceVocabulary> {
   private readonly handlers = new Map<number, () => void>();
   private lastHandler = 0;
 
-  /** @param send - Passes a database's reply to {@link onRequest}, so that its handler runs as a step of this process. */
+  /**
+   * @param send - Passes a database's reply to {@link onRequest}, so that its handler runs as a step of this process.
+   */
   constructor(models: Models, send: (reply: InstanceVocabulary["Request"]) => void) {
     this.models = models;
     this.send = send;

@@ -1,7 +1,7 @@
 /**
- * The keys in the source of ZooKeeper 3.4 to 3.9 that have no counterpart here. A key is rejected only if ignoring it would give
- * a client a different answer or less protection. Every other key is reported as having no effect, and the server starts.
- * In the lists, `*` stands for any text.
+ * The keys in the source of ZooKeeper 3.4 to 3.9 that have no counterpart here. A key is rejected only if ignoring it
+ * would give a client a different answer or less protection. Every other key is reported as having no effect, and the
+ * server starts. In the lists, `*` stands for any text.
  */
 
 import { ZooConfigError } from "./config-error.ts";

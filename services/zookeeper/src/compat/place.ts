@@ -1,6 +1,6 @@
 /**
- * Translates the `server.N` lines of a `zoo.cfg` into a node's name, founders and members. A `zoo.cfg` does not say whether
- * its server founds an ensemble or joins one, and neither does this file: the admission process decides that.
+ * Translates the `server.N` lines of a `zoo.cfg` into a node's name, founders and members. A `zoo.cfg` does not say
+ * whether its server founds an ensemble or joins one, and neither does this file: the admission process decides that.
  */
 
 import { existsSync } from "node:fs";
@@ -44,8 +44,8 @@ export function nodeDirectory({ dataLogDir }: ZooConfig): string {
 }
 
 /**
- * @param name - The server's member name. It is the number, unless a server with that number was removed, or the data comes
- *   from a backup.
+ * @param name - The server's member name. It is the number, unless a server with that number was removed, or the data
+ *   comes from a backup.
  * @param saved - The cluster that the node has saved in its directory. The addresses in `zoo.cfg` take precedence.
  * @throws ZooConfigError if the directory belongs to another server, or to an ensemble with other quorum groups.
  */

@@ -209,7 +209,8 @@ export class ManualReconfig {
   /**
    * Stops this server if most participants in its `zoo.cfg` belong to a different ensemble. That can happen when
    * several new servers start and reach no existing member. If they form a majority of the servers in their `zoo.cfg`,
-   * they create a second ensemble. Admission does not stop that one (admission-A8), because this ensemble does not list its servers yet.
+   * they create a second ensemble. Admission does not stop that one (admission-A8), because this ensemble does not list
+   * its servers yet.
    */
   private checkOtherEnsemble(listed: readonly ConfiguredServer[]): void {
     const participants = listed.filter(({ isObserver }) => !isObserver);

@@ -80,8 +80,9 @@ export async function writeServers(
 }
 
 /**
- * Returns the numbers of the servers that are running. Members answer a readiness check. A server that still waits to be added
- * cannot, so it is asked at its election port, unless its line has `0.0.0.0`, which would lead to this machine.
+ * Returns the numbers of the servers that are running. Members answer a readiness check. A server that still waits to
+ * be added cannot, so it is asked at its election port, unless its line has `0.0.0.0`, which would lead to this
+ * machine.
  */
 async function runningOf(
   { group, tls }: LocalServer,

@@ -71,8 +71,8 @@ export class Reaper {
     if (nodes.int(row, Int.children) > 0) return false;
     const lifetime = tree.lifetimeAt(row);
     if (lifetime?.type === "ttl") return nodes.long(row, Long.mtime) + lifetime.ttlMs <= timeMs;
-    // As in ZooKeeper, a container that has never had a child is kept by default, because Curator creates containers for its
-    // namespaces in advance.
+    // As in ZooKeeper, a container that has never had a child is kept by default, because Curator creates containers
+    // for its namespaces in advance.
     if (nodes.int(row, Int.created) === 0) {
       return nodes.long(row, Long.mtime) + this.unusedContainerMs <= timeMs;
     }

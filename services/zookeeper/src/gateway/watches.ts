@@ -31,8 +31,8 @@ const WATCH_BYTES = 300;
 const SHARE = 8;
 
 /**
- * Running totals for `wchs`, which monitoring tools call often. A path counts once, and so does a connection's watch on a
- * path, even if several of the lists have it.
+ * Running totals for `wchs`, which monitoring tools call often. A path counts once, and so does a connection's watch on
+ * a path, even if several of the lists have it.
  */
 class WatchTotals {
   readonly lists: WatchList[] = [];
@@ -151,7 +151,10 @@ export class Watches {
     for (const list of Object.values(this.lists)) list.removeAll(watcher);
   }
 
-  /** Counts the watching connections, the watched paths and the watches. Its time does not depend on the number of watches. */
+  /**
+   * Counts the watching connections, the watched paths and the watches. Its time does not depend on the number of
+   * watches.
+   */
   summary(): { readonly connections: number; readonly paths: number; readonly total: number } {
     const { lists, paths, watches } = this.totals;
     const watchers = new Set(lists.flatMap(({ byWatcher }) => Array.from(byWatcher.keys())));

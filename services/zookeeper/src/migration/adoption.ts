@@ -84,8 +84,8 @@ export function offerRoute(config: ZooConfig, store: ZooKeeperStore): Route {
 }
 
 /**
- * Asks the other participants what they have converted, and fetches the tree that this server should take in place of its
- * own. Resolves to undefined if it should keep its own.
+ * Asks the other participants what they have converted, and fetches the tree that this server should take in place of
+ * its own. Resolves to undefined if it should keep its own.
  * @throws Error if no server that has the tree sends it.
  */
 export async function fetchLaterTree(
@@ -118,8 +118,8 @@ export async function fetchLaterTree(
 }
 
 /**
- * Replaces the data directory of a server, whose node must have stopped, by one with the fetched tree. Resolves to false
- * and changes nothing if the choice of that tree no longer holds.
+ * Replaces the data directory of a server, whose node must have stopped, by one with the fetched tree. Resolves to
+ * false and changes nothing if the choice of that tree no longer holds.
  * @throws StorageError
  */
 export async function adoptTree(config: ZooConfig, place: ServerPlacement, fetched: FetchedTree): Promise<boolean> {
@@ -152,8 +152,8 @@ async function fetchFrom(config: ZooConfig, server: ConfiguredServer, signal: Ab
 type Direction = "request" | "answer";
 
 /**
- * Returns the header that proves a server's password. Where servers need both a certificate and a password, the election
- * port checks only the certificate, which must not be enough to read the tree or to plant one.
+ * Returns the header that proves a server's password. Where servers need both a certificate and a password, the
+ * election port checks only the certificate, which must not be enough to read the tree or to plant one.
  */
 function signed(socket: Socket, direction: Direction, login: PeerLogin | undefined): Record<string, string> {
   return login ? { [SIGNATURE]: Buffer.from(login.sign(secretOf(socket, direction))).toString("hex") } : {};

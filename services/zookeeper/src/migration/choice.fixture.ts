@@ -1,7 +1,7 @@
 /**
  * Tries every order in which the servers of an ensemble can choose states and found clusters. The model keeps of the
- * admission process only what its rule A1 promises: the servers with one state agree on at most one cluster identity, which lists a
- * majority, and only the disks in it vote.
+ * admission process only what its rule A1 promises: the servers with one state agree on at most one cluster identity,
+ * which lists a majority, and only the disks in it vote.
  */
 
 import assert from "node:assert/strict";

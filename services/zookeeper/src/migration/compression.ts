@@ -10,7 +10,10 @@ import { snappyUncompressor } from "hysnappy";
 
 import { ChunkedInput } from "./chunked-input.ts";
 
-/** The stream format of snappy-java begins with these bytes and two version numbers. Blocks follow, each after its length. */
+/**
+ * The stream format of snappy-java begins with these bytes and two version numbers. Blocks follow, each after its
+ * length.
+ */
 const SNAPPY_MAGIC = Buffer.from("\x82SNAPPY\0", "latin1");
 const SNAPPY_VERSION_BYTES = 8;
 /** No valid block is larger. snappy-java puts 32 kB into each. */

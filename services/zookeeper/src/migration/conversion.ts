@@ -162,7 +162,9 @@ export function stateIn(dataDir: string): ConvertedState | undefined {
   return parseState(readOrigin(dataDir)?.state);
 }
 
-/** Returns a hash that changes if ZooKeeper runs again, its files are replaced, or `zoo.cfg` describes another ensemble. */
+/**
+ * Returns a hash that changes if ZooKeeper runs again, its files are replaced, or `zoo.cfg` describes another ensemble.
+ */
 function fingerprintOf(config: ZooConfig, { founders, clusterToken, foundingSettings }: ServerPlacement): string {
   const files = originalPaths(config).map((file) => {
     const { size, mtimeMs } = fs.statSync(file);

@@ -1,11 +1,12 @@
 /**
  * Reads the data directory of an Apache ZooKeeper server, version 3.4 or later, and changes nothing in it.
  *
- * The tree of a single server may become that of the whole new ensemble (choice.ts). So it must have every transaction up
- * to its zxid, and files that leave a gap are refused, although ZooKeeper itself would load them.
+ * The tree of a single server may become that of the whole new ensemble (choice.ts). So it must have every transaction
+ * up to its zxid, and files that leave a gap are refused, although ZooKeeper itself would load them.
  *
- * Within an epoch, the zxids show a gap. But an epoch may end at any zxid, so they cannot show that the log before the first one
- * of an epoch is missing. There the digest decides, which ZooKeeper has logged with each transaction since 3.6.
+ * Within an epoch, the zxids show a gap. But an epoch may end at any zxid, so they cannot show that the log before the
+ * first one of an epoch is missing. There the digest decides, which ZooKeeper has logged with each transaction since
+ * 3.6.
  */
 
 import { readdirSync } from "node:fs";
@@ -40,8 +41,8 @@ export interface DirectoryContent {
   /** Why each newer snapshot was skipped. */
   readonly skipped: readonly string[];
   /**
-   * Ranges of zxids, such as "between 0x0 and 0x200000001", in which a deleted log file would go unnoticed. The list is empty
-   * if the tree was checked against ZooKeeper's digest.
+   * Ranges of zxids, such as "between 0x0 and 0x200000001", in which a deleted log file would go unnoticed. The list is
+   * empty if the tree was checked against ZooKeeper's digest.
    */
   readonly uncheckedGaps: readonly string[];
 }
@@ -79,8 +80,8 @@ export async function readDataDirectory(
     const first = logs.findLastIndex(({ zxid }) => zxid <= after);
     const needed = logs.slice(Math.max(0, first));
     const { last, digest, epochGaps } = await replay(tree, after, needed, skipped);
-    // A snapshot has only some of the changes that were made while it was written, so the logs must have them all. Without
-    // any log it is taken as it is, because it is then all that the operator has.
+    // A snapshot has only some of the changes that were made while it was written, so the logs must have them all.
+    // Without any log it is taken as it is, because it is then all that the operator has.
     if (tree.zxid > last && logs.length > 0) {
       skipped.push({
         zxid: after,
@@ -102,7 +103,9 @@ export async function readDataDirectory(
   throw new MalformedInput(skipped[0]!.reason);
 }
 
-/** Resolves to the tree, or to the reason why the file is unusable. It is incomplete if its server was still writing it. */
+/**
+ * Resolves to the tree, or to the reason why the file is unusable. It is incomplete if its server was still writing it.
+ */
 function readSnapshot({ file }: NumberedFile, options: ReadOptions | undefined): Promise<ImportedTree | string> {
   return withContent(file, (content) => readSnapshotFile(content, options)).catch((error: unknown) => {
     if (error instanceof MalformedInput) return error.message;
@@ -121,8 +124,8 @@ interface Replayed {
 /**
  * Applies the transactions after a snapshot, and checks that their zxids show no gap.
  * @param after - The zxid in the snapshot's name.
- * @param skipped - The newer snapshots. The logs must contain their zxids, because a follower may have received a snapshot
- *   from its leader in place of transactions.
+ * @param skipped - The newer snapshots. The logs must contain their zxids, because a follower may have received a
+ *   snapshot from its leader in place of transactions.
  * @throws MalformedInput
  */
 async function replay(

@@ -1,4 +1,6 @@
-/** ZooKeeper's data files for tests: those of real servers (tests/data/make-zookeeper.mjs), and logs that are made up. */
+/**
+ * ZooKeeper's data files for tests: those of real servers (tests/data/make-zookeeper.mjs), and logs that are made up.
+ */
 
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";

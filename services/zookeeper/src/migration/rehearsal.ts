@@ -1,4 +1,7 @@
-/** Tries the conversion of a ZooKeeper server's files in a temporary directory, so that it can be done while ZooKeeper runs. */
+/**
+ * Tries the conversion of a ZooKeeper server's files in a temporary directory, so that it can be done while ZooKeeper
+ * runs.
+ */
 
 import fs from "node:fs";
 import { tmpdir } from "node:os";

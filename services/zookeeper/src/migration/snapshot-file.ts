@@ -51,8 +51,8 @@ export interface ReadOptions {
   /** Whether TTL nodes may be marked as in ZooKeeper 3.5.3, which the setting `emulate353TTLNodes` says. */
   readonly hasOldTtlNodes?: boolean;
   /**
-   * Skips the comparison of the converted tree with the checksum (the _digest_) that ZooKeeper logs with each transaction. The
-   * operator asks for this with `digest.enabled=false`.
+   * Skips the comparison of the converted tree with the checksum (the _digest_) that ZooKeeper logs with each
+   * transaction. The operator asks for this with `digest.enabled=false`.
    */
   readonly ignoresDigests?: boolean;
 }
@@ -187,8 +187,9 @@ export function* writeSnapshotFile(
 }
 
 /**
- * Returns whether a tree has a digest, of which only the lower 32 bits are given. ZooKeeper adds up a checksum of each node.
- * It encodes the paths in the character set of its locale, which is usually UTF-8, or ASCII with "?" for all else.
+ * Returns whether a tree has a digest, of which only the lower 32 bits are given. ZooKeeper adds up a checksum of each
+ * node. It encodes the paths in the character set of its locale, which is usually UTF-8, or ASCII with "?" for all
+ * else.
  */
 export function hasDigest(tree: ImportedTree, digest: number): boolean {
   const spellings = [(path: string) => path, (path: string) => path.replaceAll(/[^ -~]/gu, "?")];
@@ -226,8 +227,8 @@ function lifetimeOf(
   if (high === 0 && low === 0) return undefined;
   if (high === CONTAINER && low === 0) return { type: "container" };
   const session = sessionIdOf(high, low);
-  // A TTL begins with the bytes ff 00 00, and in ZooKeeper 3.5.3 with any negative byte. But a session id begins with its
-  // server's number and the uptime of its machine, so it can look the same.
+  // A TTL begins with the bytes ff 00 00, and in ZooKeeper 3.5.3 with any negative byte. But a session id begins with
+  // its server's number and the uptime of its machine, so it can look the same.
   const isTtl = ((high & ~0xff) === TTL || (hasOldTtlNodes && high < 0)) && !sessions.has(session);
   return isTtl ? { type: "ttl", ttlMs: (high & 0xff) * TWO_32 + low } : { type: "ephemeral", session };
 }

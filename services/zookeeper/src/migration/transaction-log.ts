@@ -116,9 +116,9 @@ function apply(type: number, entry: JuteReader, header: Header, tree: ImportedTr
 }
 
 /**
- * Returns the ephemeral nodes that the end of a session lists. The list exists since 3.6, unless `closeSessionTxn.enabled`
- * is false. It matters for a node that was deleted while the snapshot was written, because the snapshot may then lack the
- * node and still have its parent's former `pzxid`.
+ * Returns the ephemeral nodes that the end of a session lists. The list exists since 3.6, unless
+ * `closeSessionTxn.enabled` is false. It matters for a node that was deleted while the snapshot was written, because
+ * the snapshot may then lack the node and still have its parent's former `pzxid`.
  */
 function listedNodes(entry: JuteReader): readonly string[] {
   if (entry.left === 0) return [];

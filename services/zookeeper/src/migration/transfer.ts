@@ -34,8 +34,8 @@ interface ExportOptions {
   /** Whether the file ends with the last zxid. */
   readonly hasZxid: boolean;
   /**
-   * Whether the file has the sessions and their ephemeral nodes. The format has no place for passwords, so that is of use
-   * only while all sessions come from ZooKeeper.
+   * Whether the file has the sessions and their ephemeral nodes. The format has no place for passwords, so that is of
+   * use only while all sessions come from ZooKeeper.
    */
   readonly hasSessions?: boolean;
 }

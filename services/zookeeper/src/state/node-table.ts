@@ -215,7 +215,9 @@ export class NodeTable {
   }
 }
 
-/** A hash of the lowest 32 bits of two numbers. Unlike a CRC it is not linear, so changes of two fields do not cancel. */
+/**
+ * A hash of the lowest 32 bits of two numbers. Unlike a CRC it is not linear, so changes of two fields do not cancel.
+ */
 function mix(hash: number, value: number): number {
   const product = Math.imul(Math.imul(hash, 0x85ebca6b) ^ value, 0x9e3779b1);
   return Math.imul(product ^ (product >>> 15), 0xc2b2ae35) ^ (product >>> 13);

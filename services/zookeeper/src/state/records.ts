@@ -88,7 +88,9 @@ export const recordCodec: Codec<FullRecord> = {
   read: (reader) => fields.read(reader),
 };
 
-/** Writes a zxid or a time as `uint` does. It splits off the lowest 28 bits, to avoid slow floating-point remainders. */
+/**
+ * Writes a zxid or a time as `uint` does. It splits off the lowest 28 bits, to avoid slow floating-point remainders.
+ */
 function writeLong(writer: Writer, value: number): void {
   if (value < 2 ** 28) return uint.write(writer, value);
   const low = value & 0xfff_ffff;

@@ -50,7 +50,9 @@ const MODES: readonly { readonly type?: Lifetime["type"]; readonly sequential: b
 /** The longest time to live that ZooKeeper's encoding allows, in milliseconds. */
 const LONGEST_TTL_MS = 0xff_ffff_ffff;
 
-/** {@link OPEN_ACL} as clients encode it. Most nodes have it, and comparing its bytes is much faster than decoding them. */
+/**
+ * {@link OPEN_ACL} as clients encode it. Most nodes have it, and comparing its bytes is much faster than decoding them.
+ */
 const OPEN_ACL_BYTES = new TextEncoder().encode("\0\0\0\x01\0\0\0\x1f\0\0\0\x05world\0\0\0\x06anyone");
 
 export function readCreation(op: number, record: JuteReader): Creation {

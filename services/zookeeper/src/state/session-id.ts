@@ -1,6 +1,6 @@
 /**
- * Session ids. The protocol gives them 64 bits. Our own ids fit into a JavaScript number, but a session that was imported
- * from Apache ZooKeeper has its server's number in the highest byte, and its client knows it only by that id.
+ * Session ids. The protocol gives them 64 bits. Our own ids fit into a JavaScript number, but a session that was
+ * imported from Apache ZooKeeper has its server's number in the highest byte, and its client knows it only by that id.
  */
 
 import { type Codec, MalformedInput, uint } from "@quorate/kernel";
@@ -9,8 +9,8 @@ import type { JuteReader } from "../wire/reader.ts";
 import type { JuteWriter } from "../wire/writer.ts";
 
 /**
- * An unsigned 64-bit session id. It is a number whenever that is exact, and a bigint only above that. So each id has one
- * form, and works with `===` and as the key of a map.
+ * An unsigned 64-bit session id. It is a number whenever that is exact, and a bigint only above that. So each id has
+ * one form, and works with `===` and as the key of a map.
  */
 export type SessionId = number | bigint;
 

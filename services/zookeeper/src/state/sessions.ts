@@ -10,8 +10,8 @@ import type { SessionId } from "./session-id.ts";
 
 /**
  * The value of `Session.server` for a session that was imported from Apache ZooKeeper, until its client reconnects.
- * ZooKeeper's files do not say when that client was last heard from. So {@link Sessions.onServerRestart} leaves such a session
- * alone, and it expires one timeout after the ensemble has a leader.
+ * ZooKeeper's files do not say when that client was last heard from. So {@link Sessions.onServerRestart} leaves such a
+ * session alone, and it expires one timeout after the ensemble has a leader.
  */
 export const IMPORTED = "(imported)";
 

@@ -1,6 +1,6 @@
 /**
- * CRC-32 of short strings, such as paths and small node data. It gives the same values as `node:zlib`, whose cost for each
- * call, and for copying the string into a buffer, is several times that of the checksum itself at these sizes.
+ * CRC-32 of short strings, such as paths and small node data. It gives the same values as `node:zlib`, whose cost for
+ * each call, and for copying the string into a buffer, is several times that of the checksum itself at these sizes.
  */
 
 import { Buffer } from "node:buffer";

@@ -1,4 +1,6 @@
-/** Kubernetes' API server and controllers on members of etcd. There is no kubelet, so pods are created and never run. */
+/**
+ * Kubernetes' API server and controllers on members of etcd. There is no kubelet, so pods are created and never run.
+ */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -36,7 +38,9 @@ export class ControlPlane {
     fs.writeFileSync(path.join(directory, "tokens"), "secret,admin,1,system:masters\n");
   }
 
-  /** Starts the API server and the controller manager on kubeadm's members, and resolves when the API server is ready. */
+  /**
+   * Starts the API server and the controller manager on kubeadm's members, and resolves when the API server is ready.
+   */
   async start(members: readonly StackedMember[], withinMs: number = LONG_MS): Promise<void> {
     const certificate = (name: string): string => members[0]!.certificate(name);
     const etcdFlags = [

@@ -1,4 +1,6 @@
-/** Kubernetes with Quorate as its etcd, set up by kubeadm's certificates and manifests. The tests build on each other. */
+/**
+ * Kubernetes with Quorate as its etcd, set up by kubeadm's certificates and manifests. The tests build on each other.
+ */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

@@ -1,7 +1,6 @@
 /**
- * Finds _heuristic outcomes_ (as XA calls them) for administrators: branches that ended differently than their deciding database
- * decided. Each database's latest marker rows are compared with the
- * participants that they name:
+ * Finds _heuristic outcomes_ (as XA calls them) for administrators: branches that ended differently than their deciding
+ * database decided. Each database's latest marker rows are compared with the participants that they name:
  *
  * - The deciding database has a row for each other participant. That participant's branch must be prepared or
  *   committed.

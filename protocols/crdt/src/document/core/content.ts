@@ -38,8 +38,8 @@ export const SUBDOCUMENT = 9;
 export const SKIP = 10;
 
 /**
- * A reference to another document, by its id. The caller opens and synchronizes it. Insert a new instance into a map or an
- * array to create one.
+ * A reference to another document, by its id. The caller opens and synchronizes it. Insert a new instance into a map or
+ * an array to create one.
  */
 export class Subdocument {
   readonly guid: string;
@@ -65,7 +65,9 @@ export function lengthOf(kind: number, content: Content): number {
   return kind === STRING || kind === ANY || kind === JSONS ? (content as string | Value[]).length : 1;
 }
 
-/** Returns the content from unit `offset` on. For text that may be cut inside a surrogate pair, use {@link splitText}. */
+/**
+ * Returns the content from unit `offset` on. For text that may be cut inside a surrogate pair, use {@link splitText}.
+ */
 export function tailOf(kind: number, content: Content, offset: number): Content {
   if (content === null) return null;
   return kind === STRING || kind === ANY || kind === JSONS ? (content as string | Value[]).slice(offset) : content;

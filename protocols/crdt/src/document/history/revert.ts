@@ -17,8 +17,8 @@ import { commonSubsequence } from "./common-subsequence.ts";
 import { addToRuns, commonEnds, contentHash, liveItems, type Run, runsOf, sameRun, shapeHash } from "./runs.ts";
 
 /**
- * Edits `doc` in one transaction, so that every root has the content that it has in `past`, usually an earlier state of the
- * same document.
+ * Edits `doc` in one transaction, so that every root has the content that it has in `past`, usually an earlier state of
+ * the same document.
  * @example
  * const doc = new Doc({ client: 1, collects: false });
  * const version = snapshotOf(doc);

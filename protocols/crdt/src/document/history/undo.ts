@@ -34,7 +34,9 @@ export interface UndoOptions {
    * 500.
    */
   readonly mergeMs?: number;
-  /** Maximum number of steps that can be undone. Content that only older steps have deleted is freed. Default: no limit. */
+  /**
+   * Maximum number of steps that can be undone. Content that only older steps have deleted is freed. Default: no limit.
+   */
   readonly maxSteps?: number;
 }
 

@@ -18,7 +18,10 @@ import { idsIn } from "../wire/updates.ts";
  */
 export type Effect = "none" | "formatting" | "content";
 
-/** The effect that an update would have on a document, which stays unchanged. @throws DocumentError `malformed` or `too-large`. */
+/**
+ * The effect that an update would have on a document, which stays unchanged. @throws DocumentError `malformed` or
+ * `too-large`.
+ */
 export function effectOf({ store }: Doc, update: Bytes): Effect {
   const { structs, deletes } = idsIn([update]);
   for (const [client, ranges] of [...structs, ...deletes]) {

@@ -10,8 +10,8 @@ import { compose, integrate } from "../core/integrate.ts";
 import { type Store } from "../core/store.ts";
 
 /**
- * A new shared type to be inserted, created by the `draft` functions of the views or by `copy`. It can be inserted several
- * times.
+ * A new shared type to be inserted, created by the `draft` functions of the views or by `copy`. It can be inserted
+ * several times.
  */
 export class Draft {
   readonly kind: number;

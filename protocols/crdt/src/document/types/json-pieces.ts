@@ -15,7 +15,9 @@ export interface Piece {
    * in one of them, and an earlier description takes precedence.
    */
   readonly keys: readonly string[];
-  /** The text of a paragraph or another piece that has no id. After an edit, it is recognised by the words that remain. */
+  /**
+   * The text of a paragraph or another piece that has no id. After an edit, it is recognised by the words that remain.
+   */
   readonly text?: string;
 }
 
@@ -108,8 +110,8 @@ export function nodePiece(node: TreeNode): Piece {
 }
 
 /**
- * Describes an element of an array for {@link align}. An object with an `id` corresponds only to one with the same `id`,
- * because concurrent edits of a removed object would otherwise land in the one that takes its place.
+ * Describes an element of an array for {@link align}. An object with an `id` corresponds only to one with the same
+ * `id`, because concurrent edits of a removed object would otherwise land in the one that takes its place.
  */
 export function valuePiece(value: Json): Piece {
   const exact = canonical(value);

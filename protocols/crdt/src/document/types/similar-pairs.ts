@@ -1,6 +1,7 @@
 /**
  * Finds out which old paragraph has become which new one, by the words that they share. Of all pairings that keep the
- * order, it takes the one with the greatest total similarity: a heaviest common subsequence (Jacobson and Vo, CPM 1992).
+ * order, it takes the one with the greatest total similarity: a heaviest common subsequence (Jacobson and Vo, CPM
+ * 1992).
  */
 
 interface Paragraph {

@@ -1,6 +1,7 @@
 /**
- * Encodes a whole document again and again, at a cost that depends on what has changed. An update has a section for each
- * client, and an edit touches few clients of a document with a long history. So the sections are kept, and only joined.
+ * Encodes a whole document again and again, at a cost that depends on what has changed. An update has a section for
+ * each client, and an edit touches few clients of a document with a long history. So the sections are kept, and only
+ * joined.
  */
 
 import type { ClientLog } from "../core/client-log.ts";
@@ -9,7 +10,9 @@ import type { Store } from "../core/store.ts";
 import { byIdDescending, deletedRangesOf, writeLog, writeRanges, written } from "./encode.ts";
 import { writeUint } from "./wire.ts";
 
-/** A client's part of an update, with the state of its log at that time. Each insertion or deletion changes that state. */
+/**
+ * A client's part of an update, with the state of its log at that time. Each insertion or deletion changes that state.
+ */
 interface Section extends Pick<ClientLog, "id" | "next" | "count" | "deleteStamp"> {
   /** The client's encoded structs, and its part of the encoded delete set. */
   readonly structs: Uint8Array;
@@ -26,8 +29,8 @@ const sections = new WeakMap<ClientLog, Section>();
  * then holds a copy of the update for as long as it lives. Use this only for a document that changes through `apply`
  * alone, because local edits take shortcuts that leave no trace in a log.
  *
- * The update has the same effect as `doc.encode()`, but not always the same bytes. A tombstone keeps its neighbours here
- * after its parent was deleted, and whoever applies the update discards them.
+ * The update has the same effect as `doc.encode()`, but not always the same bytes. A tombstone keeps its neighbours
+ * here after its parent was deleted, and whoever applies the update discards them.
  * @example
  * const update = encodeCached(doc);
  */

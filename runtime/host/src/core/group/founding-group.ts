@@ -2,8 +2,9 @@
  * Lets a group begin with a state that the application supplies when its node starts, such as a backup under `open`.
  *
  * The log gets the same records that `quorate restore` writes, and the admission process compares the same origin
- * (admission-A1). Only the time differs: the records are written after the founders have agreed, and just before the group
- * starts. So a member that was given the wrong backup has stored nothing of it, and can start again with the right one.
+ * (admission-A1). Only the time differs: the records are written after the founders have agreed, and just before the
+ * group starts. So a member that was given the wrong backup has stored nothing of it, and can start again with the
+ * right one.
  */
 
 import { type EngineName, foundingRecords, Values } from "@quorate/consensus";
@@ -66,8 +67,8 @@ export class FoundingGroup implements Hosted {
   }
 
   /**
-   * Loads the initial state if the log is empty, and resolves to its origin. The node calls this after it has read its log,
-   * and before it starts the admission process.
+   * Loads the initial state if the log is empty, and resolves to its origin. The node calls this after it has read its
+   * log, and before it starts the admission process.
    */
   async prepare(): Promise<Origin | undefined> {
     if (this.isEmpty) this.state = await this.load();

@@ -184,7 +184,9 @@ export class Group<Result> {
     return this.replica.execution.isLost;
   }
 
-  /** The reason why this node's state is wrong or is being replaced, so that it must not serve clients. Otherwise "". */
+  /**
+   * The reason why this node's state is wrong or is being replaced, so that it must not serve clients. Otherwise "".
+   */
   get fault(): string {
     const { fault } = this.replica;
     return fault && withNames(fault);
@@ -197,7 +199,8 @@ export class Group<Result> {
 
   /**
    * Whether this member takes no part in the group's progress right now: it knows no leader, or its disk hangs while
-   * another member leads. A leader whose disk hangs is not cut off, because it either gives way soon or is the only member.
+   * another member leads. A leader whose disk hangs is not cut off, because it either gives way soon or is the only
+   * member.
    */
   get isCutOff(): boolean {
     const { leader, role } = this.replica.log;
@@ -352,8 +355,8 @@ export class Group<Result> {
   }
 
   /**
-   * Asks these members whether they can serve clients, until `needed` of them can. If some are down, that takes up to three
-   * seconds, or at least two election timeouts.
+   * Asks these members whether they can serve clients, until `needed` of them can. If some are down, that takes up to
+   * three seconds, or at least two election timeouts.
    * @throws HostError `rejected` or `timeout`.
    */
   async checkReadiness(

@@ -1,6 +1,7 @@
 /**
- * Checks that a change of members leaves a working majority. The consensus protocols keep every change safe, but they would
- * commit one after which nothing more can be committed. The server and `open` both check here, with a readiness check (replica-S33).
+ * Checks that a change of members leaves a working majority. The consensus protocols keep every change safe, but they
+ * would commit one after which nothing more can be committed. The server and `open` both check here, with a readiness
+ * check (replica-S33).
  */
 
 import type { Index, MembershipChange } from "@quorate/consensus";
@@ -10,11 +11,14 @@ import type { NodeGroup } from "./node-group.ts";
 
 interface MajorityCheck {
   /**
-   * Pass this to `reconfigure`. The leader then refuses the change if the members are no longer the ones that were checked,
-   * as after a second removal.
+   * Pass this to `reconfigure`. The leader then refuses the change if the members are no longer the ones that were
+   * checked, as after a second removal.
    */
   readonly basedOn: Index;
-  /** Why the change must not be made now, if it must not. `isTransient` says that enough members run, but cannot serve yet. */
+  /**
+   * Why the change must not be made now, if it must not. `isTransient` says that enough members run, but cannot serve
+   * yet.
+   */
   readonly shortfall?: { readonly reason: string; readonly isTransient: boolean; readonly absent: readonly NodeId[] };
 }
 

@@ -10,8 +10,8 @@ type CreateStorage = (name: string) => Storage | Promise<Storage>;
  * Returns the tests that a {@link Storage} must pass. The first tests check its methods. The rest run the real driver
  * on top of it, and check the kernel's rules for records, checkpoints and crashes. No test can cut the power, so you
  * must make sure yourself that `write` resolves only after a sync.
- * @param create - Returns the storage with this name. A new name stands for an empty storage. The same name stands for the
- * same data, as after a restart. The suite deletes nothing when it ends.
+ * @param create - Returns the storage with this name. A new name stands for an empty storage. The same name stands for
+ * the same data, as after a restart. The suite deletes nothing when it ends.
  * @example
  * for (const { title, run } of storageConformance((name) => indexedDbStorage(name))) test(title, run);
  */

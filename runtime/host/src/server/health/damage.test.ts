@@ -62,7 +62,9 @@ for (const [part, files] of Object.entries(DAMAGED_FILES)) {
   });
 }
 
-/** Founds a cluster whose members all have a checkpoint with the command "first", stops it, and damages some of those. */
+/**
+ * Founds a cluster whose members all have a checkpoint with the command "first", stops it, and damages some of those.
+ */
 async function withDamagedStates(members: Members, ...names: readonly string[]): Promise<void> {
   await members.found();
   for (const name of members.names) {

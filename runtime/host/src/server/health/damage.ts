@@ -36,7 +36,9 @@ export function damageOfLog(error: unknown, dataDir: string): Damage {
   return { type: "log", finding: error.message, hasOthers: (readAdmissionState(dataDir)?.lastSeen.length ?? 0) > 0 };
 }
 
-/** For a directory whose log has records, describes the loss of its persistent state. A restored directory has none yet. */
+/**
+ * For a directory whose log has records, describes the loss of its persistent state. A restored directory has none yet.
+ */
 export function damageOfAdmissionFiles(dataDir: string, groups: readonly NodeGroup[]): Damage | undefined {
   if (readAdmissionState(dataDir) !== undefined || isMarkedFounder(dataDir)) return undefined;
   const finding = `${ADMISSION_FILES.join(" and ")} in ${dataDir}, which say what disk this is, are both missing or damaged`;

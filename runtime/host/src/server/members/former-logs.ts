@@ -1,9 +1,9 @@
 /**
  * Keeps a member from beginning anew beside its own log.
  *
- * A log that lies on a disk of its own (`logDir`) outlives the data directory. An empty data directory beside such a log
- * has either lost its disk, or that disk is not mounted, and the node cannot tell which. So it never founds a cluster.
- * It may join one, because the cluster then has the data. If there is no cluster to join, it refuses to start.
+ * A log that lies on a disk of its own (`logDir`) outlives the data directory. An empty data directory beside such a
+ * log has either lost its disk, or that disk is not mounted, and the node cannot tell which. So it never founds a
+ * cluster. It may join one, because the cluster then has the data. If there is no cluster to join, it refuses to start.
  */
 
 import fs from "node:fs";

@@ -38,7 +38,8 @@ const SET_ASIDE = "set-aside-";
 
 /**
  * Durably allows the node of a directory to found a cluster, once.
- * @param speaksFor - `all` says that the caller creates every founder's directory, so an independent node need not ask the others.
+ * @param speaksFor - `all` says that the caller creates every founder's directory, so an independent node need not ask
+ *   the others.
  */
 export function markFounder(dataDir: string, speaksFor: "" | "all" = ""): void {
   fs.mkdirSync(dataDir, { recursive: true });
@@ -101,7 +102,9 @@ export function unmark(dataDir: string): void {
   for (const name of [INIT_NAME, JOINS]) fs.rmSync(path.join(dataDir, name), { force: true });
 }
 
-/** Durably marks a directory as one whose data the next start sets aside. Returns the error with which its node stops. */
+/**
+ * Durably marks a directory as one whose data the next start sets aside. Returns the error with which its node stops.
+ */
 export function rejectDirectory(dataDir: string, reason: string): HostError {
   replaceFile(path.join(dataDir, REJECTED), `${reason}\n`);
   return new HostError({ code: "directoryRejected", dataDir, reason });
@@ -113,13 +116,19 @@ export function rejectionOf(dataDir: string): string | undefined {
   return fs.existsSync(file) ? fs.readFileSync(file, "utf8").trim() : undefined;
 }
 
-/** Whether a directory's log has diverged from its leader's. Such a disk names itself as the `peer` of its quarantine (admission-A5). */
+/**
+ * Whether a directory's log has diverged from its leader's. Such a disk names itself as the `peer` of its quarantine
+ * (admission-A5).
+ */
 export function hasDiverged(dataDir: string): boolean {
   const state = readAdmissionState(dataDir);
   return state?.quarantine?.type === "outdated" && state.quarantine.peer === state.name;
 }
 
-/** Returns the time of day, in milliseconds, at which data with writes that the cluster has lost was last set aside here. */
+/**
+ * Returns the time of day, in milliseconds, at which data with writes that the cluster has lost was last set aside
+ * here.
+ */
 export function divergedAt(dataDir: string): number | undefined {
   const names = fs.existsSync(dataDir) ? fs.readdirSync(dataDir).toSorted() : [];
   const last = names

@@ -1,6 +1,6 @@
 /**
- * Connects a server's data directory to its admission process. It tells the process what the directory holds, stores the
- * process's persistent state there, and turns the process's stop reasons into the errors with which the node stops.
+ * Connects a server's data directory to its admission process. It tells the process what the directory holds, stores
+ * the process's persistent state there, and turns the process's stop reasons into the errors with which the node stops.
  */
 
 import {
@@ -71,13 +71,19 @@ export class NodeAdmission {
     this.node = node;
   }
 
-  /** Whether the disk is outdated or damaged, or its cluster was replaced. Only the admission process then takes part in the cluster. */
+  /**
+   * Whether the disk is outdated or damaged, or its cluster was replaced. Only the admission process then takes part in
+   * the cluster.
+   */
   get isQuarantined(): boolean {
     const { type } = this.process?.status?.stopReason ?? {};
     return this.damage !== undefined || type === "outdated" || type === "clusterReplaced";
   }
 
-  /** Whether the disk's cluster was replaced but the disk is undamaged, so that its groups may replay their logs for a backup. */
+  /**
+   * Whether the disk's cluster was replaced but the disk is undamaged, so that its groups may replay their logs for a
+   * backup.
+   */
   get mayReplay(): boolean {
     return this.damage === undefined && this.stopReason?.type === "clusterReplaced";
   }
@@ -101,7 +107,9 @@ export class NodeAdmission {
     this.hasFormerLog = await checkFormerLogs(this.options, logger);
   }
 
-  /** Quarantines a damaged disk, which takes no part but keeps its data. @throws HostError if the node cannot rejoin. */
+  /**
+   * Quarantines a damaged disk, which takes no part but keeps its data. @throws HostError if the node cannot rejoin.
+   */
   quarantine(damage: Damage | undefined): void {
     if (damage === undefined) return;
     checkRejoin(damage, this.mayRejoin, this.options.isIndependent);
@@ -206,8 +214,8 @@ export class NodeAdmission {
   }
 
   /**
-   * Why the node cannot go on with its disk. A disk without a persistent state gets a new id, under which it runs no group. Once
-   * all groups have committed that id, they have gone on without the disk's own.
+   * Why the node cannot go on with its disk. A disk without a persistent state gets a new id, under which it runs no
+   * group. Once all groups have committed that id, they have gone on without the disk's own.
    */
   private get stopReason(): StopReason | undefined {
     const { stopReason, groups = [] } = this.process?.status ?? {};

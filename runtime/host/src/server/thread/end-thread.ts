@@ -9,7 +9,10 @@ import type { Worker } from "node:worker_threads";
 /** A thread that does not pause within this time is in a long computation, and is terminated anyway. */
 const PAUSE_MS = 1000;
 
-/** @param pause - Pauses the thread while the 32-bit number in `gate` is 1. It settles when the thread is paused or has ended. */
+/**
+ * @param pause - Pauses the thread while the 32-bit number in `gate` is 1. It settles when the thread is paused or has
+ *   ended.
+ */
 export async function endThread(worker: Worker, pause: (gate: SharedArrayBuffer) => Promise<unknown>): Promise<void> {
   const gate = new SharedArrayBuffer(4);
   new Int32Array(gate).fill(1);

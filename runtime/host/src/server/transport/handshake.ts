@@ -68,7 +68,9 @@ const greetingCodec = struct<Omit<Hello, "settings">>({
   to: text,
 });
 
-/** Encodes and decodes a hello. It also accepts hellos of other versions, so that their senders can be given an answer. */
+/**
+ * Encodes and decodes a hello. It also accepts hellos of other versions, so that their senders can be given an answer.
+ */
 export const helloCodec: Codec<Hello> = {
   write(writer, hello) {
     greetingCodec.write(writer, hello);

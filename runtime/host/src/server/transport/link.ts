@@ -2,9 +2,9 @@
  * The outgoing connection to one peer. This node dials it, reconnects when it fails, and sends its messages on it. All
  * messages from one turn of the event loop leave in a single write.
  *
- * A connection first carries only the messages of the two admission processes. It is *open* for the other processes once
- * those have accepted each other. The peer sends little in the other direction: the answer to the hello, receipts for
- * what it has read, its urgent messages (K22), and its admission process's answers.
+ * A connection first carries only the messages of the two admission processes. It is *open* for the other processes
+ * once those have accepted each other. The peer sends little in the other direction: the answer to the hello, receipts
+ * for what it has read, its urgent messages (K22), and its admission process's answers.
  *
  * Messages are dropped while there is no connection, or if the peer reads too slowly. Every protocol expects loss, and
  * an unbounded queue would only hide the problem.
@@ -109,13 +109,13 @@ const SPARES = 2;
 const FIRST_RETRY_MS = 10;
 const LAST_RETRY_MS = 1000;
 /**
- * The longest pause while nobody answers at the peer's address, as in etcd. A peer that has lost its disk must hear from its
- * cluster soon after its start, or it may found another one (admission-A1).
+ * The longest pause while nobody answers at the peer's address, as in etcd. A peer that has lost its disk must hear
+ * from its cluster soon after its start, or it may found another one (admission-A1).
  */
 const ABSENT_RETRY_MS = 100;
 /**
- * How often a connection to a foreign node or an outdated copy is made anew. The next one may reach the member, because DNS
- * has changed or because it goes to the member's other address.
+ * How often a connection to a foreign node or an outdated copy is made anew. The next one may reach the member, because
+ * DNS has changed or because it goes to the member's other address.
  */
 const UNWANTED_MS = 2000;
 /** The connection is closed if the peer has sent no receipt for this long. */
@@ -453,8 +453,8 @@ export class Link {
   }
 
   /**
-   * Drops the connection if the peer has gone silent, and returns whether it has. Reconnecting is faster than waiting for
-   * TCP, whose retransmissions can be two minutes apart.
+   * Drops the connection if the peer has gone silent, and returns whether it has. Reconnecting is faster than waiting
+   * for TCP, whose retransmissions can be two minutes apart.
    */
   private hasFallenSilent(): boolean {
     if (performance.now() - this.reportedAt <= SILENT_MS) return false;

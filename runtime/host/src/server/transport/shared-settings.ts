@@ -42,8 +42,8 @@ export function differencesOf([self, own]: Holder, [peer, theirs]: Holder): read
  * group is skipped if this node is still joining it or if it has switched protocols. In both cases its protocol comes
  * from the log, not from the settings.
  * @param isFounder - Whether the node's settings list it as a founder. Its groups have no members before the founding.
- * @param isRestored - Whether the protocols came with an initial state. An empty disk cannot have those in its settings, so
- *   they are listed under another name, and compared only among the members that have the state.
+ * @param isRestored - Whether the protocols came with an initial state. An empty disk cannot have those in its
+ *   settings, so they are listed under another name, and compared only among the members that have the state.
  */
 export function foundingEngines(
   groups: readonly NodeGroup[],

@@ -68,7 +68,10 @@ interface Inbound extends Identity {
   readonly connection: FramedConnection<Uint8Array>;
   /** Returns the reason why the node's certificate does not prove its name, if it does not. */
   readonly certificateFault: () => string | undefined;
-  /** Whether the node has meant to reach this one. Otherwise it takes this connection for another member's, and ignores ours. */
+  /**
+   * Whether the node has meant to reach this one. Otherwise it takes this connection for another member's, and ignores
+   * ours.
+   */
   readonly isForThisNode: boolean;
   /** Whether the node was ever accepted on this connection. Its certificate is then known to be right. */
   wasAccepted: boolean;
@@ -92,7 +95,9 @@ export interface TransportOptions {
   readonly tls?: PeerTls | HostTls | undefined;
   /** Maximum length of a frame from a peer, in bytes. */
   readonly frameBytes: number;
-  /** Called when a link is `connected`, so that it carries the admission's messages, `up` for all messages, or neither. */
+  /**
+   * Called when a link is `connected`, so that it carries the admission's messages, `up` for all messages, or neither.
+   */
   readonly onPeer: (peer: NodeId, state: "connected" | "up" | "down" | "unreachable") => void;
   /** Called when a peer has received part of a backlog of data, which shows that its link is slow but alive. */
   readonly onArriving?: (peer: NodeId) => void;
@@ -183,8 +188,8 @@ export class Transport {
     for (const each of this.inbound) this.applyGate(each);
     for (const [peer, link] of this.known) {
       const addresses = this.options.addressesOf(peer).map(formatAddress);
-      // Keep a working connection to the peer's old address. The peer may not move until the address change is committed,
-      // and the commit may need that peer's vote.
+      // Keep a working connection to the peer's old address. The peer may not move until the address change is
+      // committed, and the commit may need that peer's vote.
       const hasMoved = !link.isUp && addresses.length > 0 && !addresses.includes(formatAddress(link.address));
       if (peers.includes(peer) && !hasMoved) link.applyGate();
       else {
@@ -249,8 +254,8 @@ export class Transport {
 
   /**
    * Sends a message of the admission process, which needs no open link.
-   * @param run - For an answer, the run that has asked. The answer then goes back on that run's own connection. Otherwise
-   *   "", and the message goes to the peer's address.
+   * @param run - For an answer, the run that has asked. The answer then goes back on that run's own connection.
+   *   Otherwise "", and the message goes to the peer's address.
    */
   sendAdmission<M>(to: NodeId, run: string, codec: Codec<M>, message: M): void {
     if (this.partitioned.has(to)) return;

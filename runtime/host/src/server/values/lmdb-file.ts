@@ -354,7 +354,8 @@ export class LmdbFile implements ValueFile {
     }
     this.database = to;
     this.number++;
-    // If most values are lost, then only the way to them is damaged. Their bytes are kept, as they may be the only copy.
+    // If most values are lost, then only the way to them is damaged. Their bytes are kept, as they may be the only
+    // copy.
     if (2 * lost > refs.length) setAside(from.path);
     await from.remove();
     const text = `${from.path} was damaged, and has been replaced by a file that lacks ${lost} of its ${refs.length} values`;

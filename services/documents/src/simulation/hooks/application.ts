@@ -75,7 +75,8 @@ export class Application {
         const context = JSON.stringify(user);
         return { type: "granted", canWrite, untilMs: Infinity, recheckMs, user, context };
       }),
-      // Unless the document has a row, return different content each time, like an application that builds the template anew.
+      // Unless the document has a row, return different content each time, like an application that builds the template
+      // anew.
       load: this.unreliable(host, ({ document, context }) => {
         if (context === undefined) this.run.violated("context", "load has got no context");
         if (this.hasRow(document)) return this.received.get(document)!.update;

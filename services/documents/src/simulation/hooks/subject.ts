@@ -1,4 +1,7 @@
-/** `quorate simulate document-hooks`: the store and the gateway with an application. HTTP and signatures are not simulated. */
+/**
+ * `quorate simulate document-hooks`: the store and the gateway with an application. HTTP and signatures are not
+ * simulated.
+ */
 
 import { serviceSubject, type Subject } from "@quorate/simulation";
 

@@ -1,4 +1,7 @@
-/** The database of log/table.ts in memory. It follows the functions in log/postgres-tables.ts, and can fail over to a standby that lags. */
+/**
+ * The database of log/table.ts in memory. It follows the functions in log/postgres-tables.ts, and can fail over to a
+ * standby that lags.
+ */
 
 import {
   BACKLOG_NAMES,

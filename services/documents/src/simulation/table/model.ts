@@ -34,7 +34,10 @@ export class Model {
   }
 }
 
-/** Describes all that a user or a later command can notice of a document. The oldest version is built from all the others. */
+/**
+ * Describes all that a user or a later command can notice of a document. The oldest version is built from all the
+ * others.
+ */
 export function stateOf(store: DocumentStore, name: string): string {
   const document = store.documents.get(name);
   if (document === undefined) return "nothing";

@@ -1,4 +1,6 @@
-/** `quorate simulate document-table`: the store and the gateway on a table. SQL, sockets and cursors are not simulated. */
+/**
+ * `quorate simulate document-table`: the store and the gateway on a table. SQL, sockets and cursors are not simulated.
+ */
 
 import { serviceSubject, type Subject } from "@quorate/simulation";
 

@@ -1,6 +1,7 @@
 /**
- * Users and operators who work on a few documents through instances that share a table. Each simulated node is an instance, so the
- * simulator crashes and pauses them, but their consensus stays unused. Exchanges fail, and may commit long afterwards.
+ * Users and operators who work on a few documents through instances that share a table. Each simulated node is an
+ * instance, so the simulator crashes and pauses them, but their consensus stays unused. Exchanges fail, and may commit
+ * long afterwards.
  */
 
 import { includes, SharedText } from "@quorate/crdt/document";

@@ -211,7 +211,8 @@ export class JsonCall implements ServerCall {
 
   /**
    * Sends text as an HTTP chunk of its own, because clients such as etcd3gw parse each chunk as one message. Node 26
-   * joins all writes of a tick into one chunk, unless the socket is corked already. They still leave in one system call.
+   * joins all writes of a tick into one chunk, unless the socket is corked already. They still leave in one system
+   * call.
    */
   private writeChunk(text: string, onWritten?: () => void): void {
     this.sendHeaders();
@@ -228,7 +229,9 @@ export class JsonCall implements ServerCall {
     this.memory.charge(amount);
   }
 
-  /** Returns memory to the budget. A write can complete after the response has closed, which has returned everything. */
+  /**
+   * Returns memory to the budget. A write can complete after the response has closed, which has returned everything.
+   */
   private give(amount: number): void {
     const given = Math.min(amount, this.charged);
     this.charged -= given;
