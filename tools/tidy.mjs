@@ -10,6 +10,7 @@
  * - the project names no registry host and no path of one machine;
  * - each rule and each scenario that is cited is defined once (identifiers.mjs);
  * - each guarantee names tests that exist (guarantees.mjs);
+ * - no comment is wider than the code may be, because the formatter does not wrap comments;
  * - each relative link in a Markdown file leads to a file that exists.
  */
 import { execFileSync, spawnSync } from "node:child_process";
@@ -259,6 +260,9 @@ function checkTracked() {
     const text = readFileSync(file, "utf8");
     for (const pattern of forbidden) {
       if (pattern.test(text)) problem(file, `must not contain ${pattern}`);
+    }
+    if (/\.(tsx?|mjs)$/.test(file) && !file.includes("/generated/") && /^(?= *(\/\/|\/?\*)).{121}/mu.test(text)) {
+      problem(file, "has a comment that is wider than 120 columns");
     }
     if (file.endsWith(".md")) checkLinks(file, text);
     if (/(^|\/)dist\//.test(file)) problem(file, "is generated and must not be in git");
