@@ -13,7 +13,7 @@ import type { NodeId } from "@quorate/kernel";
 import type { TxId } from "./outcome.ts";
 import { type Ballot, FIRST_BALLOT, isLower } from "./ballot.ts";
 import type { Accepted, Record } from "./messages.ts";
-import { parseTxId } from "./tx-id.ts";
+import { parseTxId, txId } from "./tx-id.ts";
 
 interface Instances {
   readonly participants: readonly NodeId[];
@@ -81,9 +81,13 @@ export class Acceptor {
     if (known !== undefined && known.incarnation > incarnation) return false;
     if (known !== undefined && known.incarnation === incarnation && known.sequence >= floor) return false;
     this.floors.set(coordinator, { incarnation, sequence: floor });
-    for (const other of this.transactions.keys()) {
-      if (this.isBelowFloor(other)) this.transactions.delete(other);
-    }
+    // Another coordinator's floor may be stuck, with many transactions above it. So look only at the newly ended ones,
+    // unless those are more than all that are stored.
+    const from = known?.incarnation === incarnation ? known.sequence : 0;
+    const nameAt = (_: unknown, i: number): TxId => txId({ coordinator, incarnation, sequence: from + i });
+    const length = floor - from;
+    const candidates = length < this.transactions.size ? Array.from({ length }, nameAt) : this.transactions.keys();
+    for (const other of candidates) if (this.isBelowFloor(other)) this.transactions.delete(other);
     return known?.incarnation !== incarnation;
   }
 

@@ -43,7 +43,10 @@ export type CommitResponse =
    */
   | { readonly type: "rejected"; readonly reason: "unknown" | "notPrepared" | "noParticipants" | "overloaded" };
 
-/** Instructions for the node's local resource, such as its database. They may be repeated, especially after a crash. */
+/**
+ * Instructions for the node's local resource, such as its database. They may be repeated, especially after a crash. But
+ * a `settle` is not repeated just because it has failed, so retry it until the resource has applied it.
+ */
 export type CommitOutput =
   | { readonly type: "prepare"; readonly tx: TxId }
   | { readonly type: "settle"; readonly tx: TxId; readonly outcome: Outcome };

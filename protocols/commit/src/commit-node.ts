@@ -379,10 +379,8 @@ export abstract class CommitNode implements AtomicCommit {
       if (this.isAcknowledged(outcome)) ctx.send(from, { type: "ack", tx });
       return;
     }
-    if (!isOutcome(branch.state)) return this.settle(ctx, from, tx, outcome);
-    // The decider has had to repeat itself, because the resource has not applied the outcome. It may have been down, so
-    // ask it again.
-    if ((branch.decider ?? from) === from) ctx.output({ type: "settle", tx, outcome: branch.state });
+    // A repeated decision causes no second `settle`, because the first may still be waiting for a resource that hangs.
+    if (!isOutcome(branch.state)) this.settle(ctx, from, tx, outcome);
   }
 
   private settle(ctx: Ctx, decider: NodeId | undefined, tx: TxId, outcome: Outcome): void {

@@ -237,8 +237,6 @@ for (const [index, create] of PROTOCOLS.entries()) {
       });
       begin(simulation, "a", ["a", "b", "c"], new Map());
       simulation.runFor(20_000);
-      // A repeated decision would cause a `settle` too, so let none arrive.
-      simulation.partition(["b"]);
       if (hasApplied) simulation.request("b", { type: "applied", tx: "a.1.1" });
       simulation.runFor(100);
       assert.equal(settled.splice(0)[0], "aborted");
@@ -290,42 +288,87 @@ test("a coordinator with too many unfinished transactions rejects new ones, unti
   assert.deepEqual(answers, ["begun", "begun", "overloaded", "noted", "begun"]);
 });
 
+/**
+ * Runs Paxos Commit with the acceptors a, b and c, and the further participant d. Each resource votes yes and applies
+ * every outcome, unless `isHeld` keeps an output from it.
+ */
+function fourNodes(config: Partial<CommitConfig>, isHeld = (_node: NodeId, _output: CommitOutput): boolean => false) {
+  const obey = (node: NodeId, { type, tx }: CommitOutput): void => {
+    simulation.request(node, type === "prepare" ? { type: "vote", tx, vote: "yes" } : { type: "applied", tx });
+  };
+  const simulation: Simulation<CommitVocabulary, PaxosCommit> = new Simulation({
+    seed: 1,
+    nodes: ["a", "b", "c", "d"],
+    create: () => new PaxosCommit({ acceptors: ["a", "b", "c"], ...config }),
+    onOutput: (node, output) => void (isHeld(node, output) || obey(node, output)),
+  });
+  /** Lets a coordinate a transaction, and returns its outcome or the reason for a rejection, as known after `ms`. */
+  const transact = (participants: readonly NodeId[], ms = 20_000): string => {
+    let result = "";
+    const onAnswer = (answer: CommitVocabulary["Response"]): void => {
+      if (answer.type === "begun") simulation.request("a", { type: "commit", tx: answer.tx, participants }, onAnswer);
+      else result = answer.type === "outcome" ? answer.outcome : Object(answer).reason;
+    };
+    simulation.request("a", { type: "begin" }, onAnswer);
+    simulation.runFor(ms);
+    return result;
+  };
+  return { simulation, transact, obey };
+}
+
 for (const outage of ["node", "resource"]) {
   test(`a participant whose ${outage} is down holds up only its own transactions, and only until it returns`, () => {
     let isDown = true;
-    const simulation: Simulation<CommitVocabulary, PaxosCommit> = new Simulation({
-      seed: 1,
-      nodes: ["a", "b", "c", "d"],
-      create: () => new PaxosCommit({ acceptors: ["a", "b", "c"], maxUnfinished: 3, voteMs: 1000 }),
-      onOutput(node, { type, tx }) {
-        if (node === "d" && isDown) return;
-        simulation.request(
-          node,
-          type === "prepare" ? { type: "vote", tx, vote: "yes" } : { type: "applied", tx },
-          () => {},
-        );
-      },
+    const held: CommitOutput[] = [];
+    const { simulation, transact, obey } = fourNodes({ maxUnfinished: 3, voteMs: 1000 }, (node, output) => {
+      return node === "d" && isDown && held.push(output) > 0;
     });
-    const transact = (...participants: readonly NodeId[]): string => {
-      let result = "";
-      simulation.request("a", { type: "begin" }, (begun) => {
-        assert.ok(begun.type === "begun");
-        simulation.request("a", { type: "commit", tx: begun.tx, participants }, (answer) => {
-          result = answer.type === "outcome" ? answer.outcome : Object(answer).reason;
-        });
-      });
-      simulation.runFor(20_000);
-      return result;
-    };
     if (outage === "node") simulation.crash("d");
-    const during = [1, 2, 3, 4].map(() => transact("b", "d"));
-    assert.deepEqual([...during, transact("b", "c")], ["aborted", "aborted", "aborted", "overloaded", "committed"]);
+    const during = Array.from({ length: 7 }, () => transact(["b", "d"]));
+    assert.deepEqual(during, [...Array(3).fill("aborted"), ...Array(4).fill("overloaded")]);
+    assert.equal(transact(["b", "c"]), "committed", "the rejected transactions have left no names open");
+    const settles = held.filter(({ type }) => type === "settle");
+    assert.equal(settles.length, outage === "node" ? 0 : 3, "a resource that hangs gets each settle only once");
     isDown = false;
     if (outage === "node") simulation.start("d");
+    for (const output of held) obey("d", output);
     simulation.runFor(20_000);
-    assert.equal(transact("b", "d"), "committed");
+    assert.equal(transact(["b", "d"]), "committed");
   });
 }
+
+test("transactions that wait for votes count towards the limit of unfinished ones", () => {
+  const { simulation, transact } = fourNodes({ maxUnfinished: 2 });
+  simulation.crash("d");
+  assert.deepEqual(
+    [1, 2, 3].map(() => transact(["b", "d"], 100)),
+    ["", "", "overloaded"],
+  );
+});
+
+test("acceptors forget the transactions that have ended", () => {
+  const { simulation, transact } = fourNodes({});
+  for (let i = 0; i < 20; i++) transact(["b", "c"], 1000);
+  assert.ok(simulation.process("b")!["acceptor"]["transactions"].size < 3);
+});
+
+test("acceptors keep a commit until its last participant has acknowledged it", () => {
+  let isDown = true;
+  const outcomes: Outcome[] = [];
+  const { simulation, transact } = fourNodes({}, (node, output) => {
+    if (node !== "d" || output.type === "prepare") return false;
+    if (!isDown) outcomes.push(output.outcome);
+    return isDown;
+  });
+  assert.equal(transact(["b", "d"], 1000), "committed");
+  simulation.crash("d");
+  for (let i = 0; i < 2; i++) transact(["b", "c"], 1000);
+  simulation.crash("a");
+  isDown = false;
+  simulation.start("d");
+  simulation.runFor(60_000);
+  assert.equal(outcomes[0], "committed");
+});
 
 test("an abandoned transaction does not prevent participants from removing records of later ones", () => {
   const simulation: Simulation<CommitVocabulary, CommitNode> = new Simulation({
