@@ -1,13 +1,15 @@
-// A storage server rejects the late write of a former primary, by checking the sequencer of Chubby's lock.
+// A storage server rejects the late write of a former primary, by checking the sequencer of Chubby's lock. The lock
+// itself survives when Chubby's master is killed. It needs local-cluster.ts in the same folder.
 //
 //     npm install quorate
 //     node fenced-primary.ts
 
 import { Chubby } from "quorate/chubby";
-import { Cluster } from "quorate/testing";
 
-const cluster = await Cluster.start({ nodes: 3, services: ["chubby"] });
-const endpoints = cluster.nodes.map((node) => cluster.address(node, "http"));
+import { startCluster } from "./local-cluster.ts";
+
+const cluster = await startCluster("--services", "chubby");
+const endpoints = cluster.nodes.map(({ http }) => http);
 const a = new Chubby({ endpoints });
 const b = new Chubby({ endpoints });
 const storage = new Chubby({ endpoints });
@@ -18,6 +20,10 @@ async function write(text: string, sequencer: string) {
 
 const first = await a.lock("/database/primary");
 await write("a write of primary A", first.sequencer);
+
+await cluster.killLeader();
+console.log("Chubby's master is killed");
+await write("another write of primary A", first.sequencer);
 
 const waiting = b.lock("/database/primary");
 await a.close(); // its session ends, while one of its writes is still under way
@@ -30,5 +36,7 @@ await cluster.close();
 
 // Prints:
 // a write of primary A: stored
+// Chubby's master is killed
+// another write of primary A: stored
 // a write of primary B: stored
 // the late write of A: rejected

@@ -1,20 +1,23 @@
 // A job that runs once per period, although the service has three instances, one of them shuts down, and a node
-// crashes.
+// is killed.
+// It needs local-cluster.ts in the same folder.
 //
 //     npm install quorate
 //     node scheduled-job.ts
 
 import { EventEmitter, once } from "node:events";
 
-import { Cluster } from "quorate/testing";
+import { connect } from "quorate";
 
-const cluster = await Cluster.start({ nodes: 3 });
+import { startCluster } from "./local-cluster.ts";
+
+const cluster = await startCluster();
 const events = new EventEmitter();
 const done = once(events, "done");
 const periods = new Set<number>();
 
 async function runInstance() {
-  const q = cluster.connect(); // in production: connect("10.0.0.1:7502,…"), also to a real etcd
+  const q = connect(cluster.nodes.map(({ etcd }) => etcd).join()); // a real etcd works too
   const sendReport = async ({ due }: { due: number }) => {
     console.log(periods.has(due) ? "a report was sent twice" : `report ${periods.add(due).size}`);
     if (periods.size === 2) {
@@ -22,8 +25,8 @@ async function runInstance() {
       void q.close({ timeoutMs: 25_000 }); // as at SIGTERM: the next instance takes over after this run
     }
     if (periods.size === 4) {
-      console.log("the leader of the cluster crashes");
-      await cluster.crash(await cluster.leader());
+      console.log("the cluster's leader is killed");
+      await cluster.killLeader();
     }
     if (periods.size === 6) events.emit("done");
   };
@@ -40,6 +43,6 @@ await cluster.close();
 // this instance shuts down
 // report 3
 // report 4
-// the leader of the cluster crashes
+// the cluster's leader is killed
 // report 5
 // report 6

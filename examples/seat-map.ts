@@ -1,19 +1,17 @@
-// No seat is sold twice, although customers book at different replicas and the leader stops: on Raft, Multi-Paxos and
-// Zab.
+// No seat is sold twice, although customers book at different replicas and the leader is killed. Each replica is a
+// process of its own, and the same state machine runs on Raft, Multi-Paxos and Zab.
 //
 //     npm install quorate
 //     node seat-map.ts
 
 import assert from "node:assert/strict";
-
-import {
-  broadcastChannelTransport,
-  type Machine,
-  memoryStorage,
-  open,
-  Refusal,
-  type RunningReplica,
-} from "quorate/consensus";
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import fs from "node:fs";
+import { createServer } from "node:net";
+import os from "node:os";
+import path from "node:path";
+import { type Machine, open, Refusal } from "quorate/consensus";
 
 type Booking = { seat: string; guest: string };
 
@@ -35,32 +33,84 @@ class SeatMap implements Machine<Booking, string> {
   }
 }
 
-const members = ["a", "b", "c"];
-
-for (const protocol of ["raft", "paxos", "zab"] as const) {
-  // The three replicas run in this one process, so they need neither ports nor disks.
-  const start = (name: string) => {
-    const transport = broadcastChannelTransport(protocol);
-    return open({ name, members, protocol, transport, storage: memoryStorage(), machine: new SeatMap() });
-  };
-  const replicas = await Promise.all([start("a"), start("b"), start("c")]);
-  const book = async (replica: RunningReplica<SeatMap>, guest: string) => {
-    console.log(`${protocol}: ${await replica.execute({ seat: "12A", guest }).catch((error: Error) => error.message)}`);
-  };
-  await book(replicas[0], "Ada");
-
-  const leader = replicas.find(({ name }) => name === replicas[0].leader);
-  const survivor = replicas.find((replica) => replica !== leader);
-  assert.ok(leader && survivor);
-  await leader.close();
-  await book(survivor, "Bob");
-  await Promise.all(replicas.map((replica) => replica.close()));
+interface Settings {
+  protocol: "raft" | "paxos" | "zab";
+  name: string;
+  members: Record<string, string>;
+  dataDir: string;
 }
 
+/** A replica's process. It books what it is sent, and answers with the result and the leader's name. */
+async function runReplica(settings: Settings) {
+  const replica = await open({ ...settings, machine: new SeatMap() });
+  const book = async (booking: Booking) => {
+    const result = await replica.execute(booking).catch((error: Error) => error.message);
+    process.send?.({ result, leader: replica.leader });
+  };
+  process.on("message", (booking: Booking) => void book(booking));
+  process.on("disconnect", () => process.exit());
+  process.send?.("ready");
+}
+
+async function startReplica(settings: Settings) {
+  const child = fork(import.meta.filename, [JSON.stringify(settings)]);
+  await once(child, "message");
+  const book = async (seat: string, guest: string): Promise<{ result: string; leader: string }> => {
+    child.send({ seat, guest });
+    return (await once(child, "message"))[0];
+  };
+  const kill = async () => child.kill("SIGKILL") && (await once(child, "exit"));
+  return { name: settings.name, book, kill };
+}
+
+async function freeAddresses(names: string[]) {
+  const servers = names.map((name) => ({ name, server: createServer().listen(0, "127.0.0.1") }));
+  await Promise.all(servers.map(({ server }) => once(server, "listening")));
+  const addresses = servers.map(({ name, server }) => [name, `127.0.0.1:${Object(server.address()).port}`]);
+  await Promise.all(servers.map(({ server }) => once(server.close(), "close")));
+  return Object.fromEntries(addresses);
+}
+
+async function demonstrate(protocol: Settings["protocol"]) {
+  const [members, folder] = [await freeAddresses(["a", "b", "c"]), fs.mkdtempSync(path.join(os.tmpdir(), "seats-"))];
+  const start = (name: string) => startReplica({ protocol, name, members, dataDir: path.join(folder, name) });
+  const replicas = await Promise.all([start("a"), start("b"), start("c")]);
+  console.log(protocol);
+  const first = await replicas[0].book("12A", "Ada");
+  console.log(`  ${first.result}`);
+
+  const leader = replicas.find(({ name }) => name === first.leader);
+  const survivor = replicas.findLast((replica) => replica !== leader);
+  assert.ok(leader && survivor);
+  await leader.kill();
+  console.log("  the leader is killed");
+  console.log(`  Bob asks for 12A: ${(await survivor.book("12A", "Bob")).result}`);
+  console.log(`  ${(await survivor.book("12B", "Bob")).result}`);
+
+  await Promise.all(replicas.map(({ kill }) => kill()));
+  fs.rmSync(folder, { recursive: true });
+}
+
+// A replica's process gets its settings as the argument. You can pass the name of one protocol, to see only that.
+const [given] = process.argv.slice(2);
+if (process.send) await runReplica(JSON.parse(given ?? ""));
+else
+  for (const protocol of ["raft", "paxos", "zab"] as const)
+    if (protocol === (given ?? protocol)) await demonstrate(protocol);
+
 // Prints:
-// raft: Ada has 12A
-// raft: 12A is taken
-// paxos: Ada has 12A
-// paxos: 12A is taken
-// zab: Ada has 12A
-// zab: 12A is taken
+// raft
+//   Ada has 12A
+//   the leader is killed
+//   Bob asks for 12A: 12A is taken
+//   Bob has 12B
+// paxos
+//   Ada has 12A
+//   the leader is killed
+//   Bob asks for 12A: 12A is taken
+//   Bob has 12B
+// zab
+//   Ada has 12A
+//   the leader is killed
+//   Bob asks for 12A: 12A is taken
+//   Bob has 12B

@@ -1,10 +1,10 @@
 // Four organisations track a crate of coffee on a chain that they run together. One of their validators is killed on
 // the way, and anybody can still read the crate's whole history.
+// It needs local-cluster.ts in the same folder.
 //
 //     npm install quorate viem @ethereumjs/vm@10 classic-level@3 secp256k1@5
 //     node supply-chain.ts
 
-import { Cluster } from "quorate/testing";
 import {
   ContractFunctionExecutionError,
   createPublicClient,
@@ -15,6 +15,8 @@ import {
 } from "viem";
 import { mnemonicToAccount } from "viem/accounts";
 import { hardhat } from "viem/chains";
+
+import { startCluster } from "./local-cluster.ts";
 
 /* The contract, which lets only an item's holder hand it on:
 
@@ -40,9 +42,10 @@ const bytecode =
   "0x6080604052348015600e575f5ffd5b5061015f8061001c5f395ff3fe608060405234801561000f575f5ffd5b5060043610610029575f3560e01c80633c171c951461002d575b5f5ffd5b61004061003b366004610126565b610042565b005b5f828152602081905260409020546001600160a01b031633148061007a57505f828152602081905260409020546001600160a01b0316155b6100bb5760405162461bcd60e51b815260206004820152600e60248201526d3737ba103a3432903437b63232b960911b604482015260640160405180910390fd5b6001600160a01b0381166100cd575f5ffd5b5f8281526020819052604080822080546001600160a01b0319166001600160a01b03851690811790915590519091339185917fa67847ff2b15e1d47c0639c8ccd60b744a81b0cae2bb6b5b1c2fd6be0c3e930a91a45050565b5f5f60408385031215610137575f5ffd5b8235915060208301356001600160a01b0381168114610154575f5ffd5b80915050925092905056";
 
 // Each organisation runs one validator. With bft, every block is final at once, and three of the four are enough.
-const cluster = await Cluster.start({ nodes: 4, services: ["ethereum"], flags: { chain: "bft" } });
+const cluster = await startCluster("--services", "ethereum", "--chain", "bft", "--nodes", "4");
 const connectionTo = (node: string) => {
-  return { chain: hardhat, transport: http(`http://${cluster.address(node, "ethereum")}`), pollingInterval: 200 };
+  const address = cluster.nodes.find(({ name }) => name === node)?.ethereum;
+  return { chain: hardhat, transport: http(`http://${address}`), pollingInterval: 200 };
 };
 
 /** An organisation signs with its own account, and talks only to its own node. */
@@ -84,7 +87,7 @@ const CRATE = 42n;
 await handOn(CRATE, farm, carrier);
 await handOn(43n, farm, roaster);
 
-await cluster.crash(farm.node);
+cluster.kill(farm.node);
 console.log("the farm's validator was killed");
 await handOn(CRATE, carrier, roaster);
 await handOn(CRATE, roaster, shop);

@@ -167,11 +167,12 @@ async function demonstrate(protocol: Settings["protocol"]) {
   fs.rmSync(folder, { recursive: true });
 }
 
-const [given = ""] = process.argv.slice(2);
-if (given !== "") await runBank(JSON.parse(given));
+// A bank's process gets its settings as the argument. You can pass the name of one protocol, to see only that.
+const [given] = process.argv.slice(2);
+if (process.send) await runBank(JSON.parse(given ?? ""));
 else
   for (const protocol of ["two-phase commit", "three-phase commit", "Paxos Commit"] as const)
-    await demonstrate(protocol);
+    if (protocol === (given ?? protocol)) await demonstrate(protocol);
 
 // Prints:
 // two-phase commit

@@ -3,10 +3,11 @@
  * fast and silent when nothing has changed, so `npm start` and `npm test` run it every time. It loads only Node's own
  * modules at first, because it runs before anything is installed.
  *
- *     node tools/setup.mjs [--product]
+ *     node tools/setup.mjs [--product | --examples]
  *
  * `--product` prepares only what a node needs: no tools for development, no tests, no check of types. It includes tsx,
- * with which Node 20 runs the README's example.
+ * with which Node 20 runs the README's example. `--examples` installs everything, because the examples use other
+ * libraries, but compiles no tests.
  */
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -31,7 +32,7 @@ if (major < 20 || (major === 20 && minor < 19)) {
 const isProduct = process.argv.includes("--product");
 await install();
 if (!isBuilt()) await step("Building the package", build);
-if (!isProduct) await compile();
+if (!isProduct && !process.argv.includes("--examples")) await compile();
 
 async function install() {
   const stamp = "node_modules/.quorate-setup";

@@ -18,13 +18,15 @@ import { exampleOf } from "./documented-code.ts";
 import { COMMAND_MS, InstalledPackage, ROOT, TYPESCRIPT_OPTIONS } from "./installed-package.ts";
 
 const EXAMPLES = path.join(ROOT, "examples");
+/** The file that examples import to start a cluster. */
+const HELPER = "local-cluster.ts";
 const HAS_DATABASES = PostgresServer.isInstalled && MariaDbServer.isInstalled;
 const installed = new InstalledPackage();
 before(() => installed.install());
 after(() => installed.remove());
 
 describe("an example works in an empty folder", { concurrency: 2 }, () => {
-  for (const file of fs.readdirSync(EXAMPLES).filter((name) => name.endsWith(".ts"))) {
+  for (const file of fs.readdirSync(EXAMPLES).filter((name) => name.endsWith(".ts") && name !== HELPER)) {
     test(file, async (t) => {
       const text = fs.readFileSync(path.join(EXAMPLES, file), "utf8");
       const index = fs.readFileSync(path.join(EXAMPLES, "README.md"), "utf8");
@@ -34,6 +36,7 @@ describe("an example works in an empty folder", { concurrency: 2 }, () => {
       const { packages, command, output } = instructionsIn(text);
       const folder = temporaryDirectory(t);
       fs.writeFileSync(path.join(folder, file), text);
+      if (text.includes(`It needs ${HELPER}`)) fs.cpSync(path.join(EXAMPLES, HELPER), path.join(folder, HELPER));
       for (const name of packages) provide(name, folder);
       fs.writeFileSync(path.join(folder, "package.json"), '{ "type": "module" }');
       const program = new Program(
