@@ -21,6 +21,12 @@ export async function homePage() {
     .replace(section, "")
     .replace(/^# .*/, "## What Quorate is for")
     .replace(/^```sh\nnpm start[^]*?^```/m, "")
+    // Leave out the README's instructions for running the examples, because `INSTALL` gives the site's own.
+    .replace(/^To run either example, .*/m, "")
+    .replace(
+      / To watch the protocols in your browser, .*/,
+      " You can also [watch the protocols in the lab](docs/guides/lab.md).",
+    )
     .replace(/, which `npm run docs` .*/, "")
     .replace(/^<img .*lab\.png.*/m, "");
   const events = await record(/^```.*\n([^]*?)^```/m.exec(example)[1]);
@@ -32,8 +38,7 @@ export async function homePage() {
     '</div>\n<div class="example">',
     example,
     '</div>\n<LockRun :events="$frontmatter.lockRun" />\n</div>',
-    // Leave out the README's instructions for running the example, because `INSTALL` gives the site's own.
-    explanation.replace(/^To run the example, .*/m, ""),
+    explanation,
     rest,
   ].join("\n\n");
 }

@@ -22,8 +22,11 @@ export interface Product {
   readonly needs: readonly string[];
   /** Maps the name under which a benchmark records another system to that system's name and version on the page. */
   readonly peers: () => Readonly<Record<string, string>>;
-  /** The measurements that the front page shows whatever their result, because its first example makes these calls. */
-  readonly headlines?: readonly string[];
+  /**
+   * The measurement of the product's main job, which the front page shows whether we win or lose it. Choose it before
+   * you measure. If several systems are compared in it, the page shows the last one, so list the strongest last.
+   */
+  readonly headline?: string;
   /** Whether both sides are Quorate. Such rows show a cost, and count neither as wins nor as losses. */
   readonly isAgainstItself?: boolean;
 }
@@ -52,20 +55,21 @@ const itself = (baseline: string) => ({ peers: () => ({ [BASELINE]: baseline }),
 export const PRODUCTS: Readonly<Record<string, Product>> = {
   locks: {
     name: "Lock on a cluster",
+    headline: "locks, one caller",
     benchmarks: ["locks --quick"],
     needs: ["redis", "redlock"],
     peers: () => ({ Redlock: `Redlock ${peerVersion("redlock", "redlock")}` }),
-    headlines: ["locks, one caller", "locks, 64 callers with separate locks"],
   },
   "postgres-locks": {
     name: "Lock on PostgreSQL",
+    headline: "locks, one caller",
     benchmarks: ["postgres-locks --only locks"],
     needs: ["debian", "verrou"],
     peers: () => ({ verrou: `verrou ${peerVersion("verrou", "@verrou/core")}` }),
-    headlines: ["locks, one caller", "locks, 16 callers with separate locks"],
   },
   "postgres-jobs": {
     name: "Cron jobs on PostgreSQL",
+    headline: "sent in a minute, 20 instances with 12 jobs",
     benchmarks: ["postgres-jobs"],
     needs: ["debian", "graphile-worker"],
     peers: () => ({ "Graphile Worker": `Graphile Worker ${peerVersion("graphile-worker", "graphile-worker")}` }),
@@ -78,6 +82,7 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
   },
   etcd: {
     name: "etcd API",
+    headline: "writes, 64 clients",
     benchmarks: ["etcd", "first-writes", "up", "failover", "etcd-watchers"],
     needs: ["etcd"],
     peers: etcd,
@@ -91,6 +96,7 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
   },
   zookeeper: {
     name: "ZooKeeper API",
+    headline: "writes of 100 bytes, 64 clients",
     benchmarks: ["zookeeper --quick"],
     needs: ["debian", "zookeeper"],
     peers: zookeeper,
@@ -105,14 +111,22 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
   },
   serf: {
     name: "Serf agent",
+    headline: "CPU use of an idle agent, later",
     benchmarks: ["serf"],
     needs: ["hashicorp-serf"],
     // tools/peers.sh builds this peer from Debian 13's sources, which have this version.
     peers: () => ({ Serf: "Serf 0.10.1" }),
   },
-  chubby: { name: "Chubby", benchmarks: ["chubby"], needs: ["etcd"], peers: etcd },
+  chubby: {
+    name: "Chubby",
+    headline: "locks, 64 callers with separate locks",
+    benchmarks: ["chubby"],
+    needs: ["etcd"],
+    peers: etcd,
+  },
   raft: {
     name: "Raft library",
+    headline: "CPU time per command, 64 callers",
     benchmarks: ["open --quick"],
     needs: ["hashicorp-raft"],
     // tools/peers.sh builds this peer from Debian 13's sources, which have this version.
@@ -127,24 +141,28 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
   },
   documents: {
     name: "Documents on a node",
+    headline: "median delay of an edit, 900 editors",
     benchmarks: ["hocuspocus --quick"],
     needs: ["debian", "hocuspocus"],
     peers: () => ({ Hocuspocus: `Hocuspocus ${peerVersion("hocuspocus", "@hocuspocus/server")}` }),
   },
   transactions: {
     name: "Transactions",
+    headline: "CPU time per transaction across two databases",
     benchmarks: ["run-cost --quick"],
     needs: ["debian"],
     peers: () => ({ "bare drivers": "plain SQL, without recovery" }),
   },
   mesh: {
     name: "Mesh",
+    headline: "median delay, 3 members that each publish 40 /s",
     benchmarks: ["mesh-messages", "mesh-cost --only memory"],
     needs: ["redis", "redis-adapter"],
     peers: () => ({ Redis: `Redis ${versionFrom(peerFile("redis", "env/bin/redis-server"), "--version")}` }),
   },
   crdts: {
     name: "CRDTs",
+    headline: "CPU time to merge 20,000 text edits",
     benchmarks: ["crdt --quick --only remote", "catch-up"],
     needs: [],
     peers: () => ({ Yjs: `Yjs ${libraryVersion("yjs")}`, Loro: `Loro ${libraryVersion("loro-crdt")}` }),
@@ -157,6 +175,7 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
   },
   ethereum: {
     name: "Ethereum node",
+    headline: "CPU time per token transfer, 250 in a block",
     benchmarks: ["ethereum-token"],
     needs: ["anvil", "solidity"],
     peers: () => ({
@@ -166,6 +185,7 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
   },
   simulate: {
     name: "Simulation tests",
+    headline: "test runs of an Express shop on PostgreSQL",
     benchmarks: ["simulate-postgres"],
     needs: ["debian", "job-queues", "services"],
     peers: () => ({ floor: "real sockets, without faults" }),

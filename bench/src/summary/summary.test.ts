@@ -38,32 +38,22 @@ test("a higher rate is a win, a higher cost is a loss, and ranges that overlap a
   }
 });
 
-test("the front page shows the lock, and samples the other rows evenly from the best to the worst", () => {
-  const locks = ["locks", "postgres-locks"].map((product) =>
-    resultOf(
-      product,
-      Array.from(PRODUCTS[product]!.headlines!, (what) => ({ ...WIN, what, ours: [55] })),
-    ),
-  );
-  const others = Array.from([10, 900, 20, 800, 30, 700, 40, 100, 50], (rate) => ({ ...WIN, ours: [rate] }));
-  const page = frontPage(EMPTY_PAGE, [...locks, resultOf("etcd", others, "2025-12-31")]);
-  const shown = Array.from(page.matchAll(/\| (\d+) \/s \|/g), ([, rate]) => Number(rate));
-  assert.deepEqual(shown, [55, 55, 55, 55, 900, 700, 50, 30, 10]);
-  assert.match(page, /Of the 13 comparisons .* wins 3, loses 9 and ties 1\./);
+test("the front page shows each product's main job even if we lose it, and counts all rows", () => {
+  const main = (product: string, row: Comparison) => ({ ...row, what: PRODUCTS[product]!.headline! });
+  const etcd = resultOf("etcd", [WIN, main("etcd", LOSS), TIE], "2025-12-31");
+  const page = frontPage(EMPTY_PAGE, [resultOf("locks", [LOSS, main("locks", WIN)]), etcd, resultOf("fleet", [WIN])]);
+  assert.deepEqual(page.match(/^\| .*\d.*/gm), [
+    "| Lock on a cluster | locks, one caller | 400 /s | other 1.0 | 4.0× better |",
+    "| etcd API | writes, 64 clients | 400 MB | other 1.0 | 4.0× worse |",
+  ]);
+  assert.match(page, /Of the 6 comparisons .* wins 3, loses 2 and ties 1\./);
   assert.match(page, /between 2025-12-31 and 2026-01-01, with Node 22.1.0 on a machine with 2 cores\./);
   assert.throws(() => frontPage(EMPTY_PAGE, [resultOf("locks", [WIN])]), /lacks the front page's row/);
 });
 
 test("a row that compares Quorate with itself is neither counted nor shown on the front page", () => {
-  const results = [resultOf("etcd", [LOSS])];
+  const results = [resultOf("fleet", [LOSS])];
   assert.equal(frontPage(EMPTY_PAGE, [...results, resultOf("simulated-nodes", [WIN])]), frontPage(EMPTY_PAGE, results));
-});
-
-test("the front page shows the worst loss, however many rows there are", () => {
-  for (let length = 1; length < 25; length++) {
-    const comparisons = [LOSS, ...Array.from({ length }, () => WIN)];
-    assert.match(frontPage(EMPTY_PAGE, [resultOf("etcd", comparisons)]), /4\.0× worse/);
-  }
 });
 
 test("a win and a loss by the same factor are dots at the same distance on opposite sides of a tie", () => {

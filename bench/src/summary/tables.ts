@@ -1,11 +1,9 @@
 /** Formats the results as Markdown, and puts them between the marks of the two pages that show them. */
 
-import { advantage, medianText, verdict } from "../figures.ts";
+import { advantage, median, medianText, verdict } from "../figures.ts";
 import { PRODUCTS } from "./products.ts";
 import { againstOthers, type Comparison, type Result } from "./results.ts";
 
-/** The number of rows that the front page shows besides the lock's. */
-const SAMPLE_ROWS = 5;
 const PLOT_LINK =
   "![One dot for each of these comparisons, with wins to the right and losses to the left](summary.svg)";
 const NOT_MEASURED = "This has not been measured yet.";
@@ -21,34 +19,19 @@ export function benchmarksPage(page: string, results: readonly Result[]): string
   return written;
 }
 
-/**
- * Returns README.md with a new short table. That table has the products' headlines, and a sample of the other rows.
- * The sample has evenly spaced ranks from the best row to the worst, so that nobody can pick rows that flatter.
- */
+/** Returns README.md with a new short table, which has one row for each product's main job. */
 export function frontPage(page: string, results: readonly Result[]): string {
   if (results.length === 0) return withBlock(page, "summary", NOT_MEASURED);
-  const all = againstOthers(results).flatMap(({ product, comparisons }) =>
-    comparisons.map((row) => ({ product, row })),
-  );
-  const headlines = results.flatMap(({ product }) =>
-    (PRODUCTS[product]!.headlines ?? []).map((what) => {
-      const found = all.find((each) => each.product === product && each.row.what === what);
-      if (found === undefined) throw new Error(`${product} lacks the front page's row "${what}"`);
-      return found;
-    }),
-  );
-  const ranked = all
-    .filter((each) => !headlines.includes(each))
-    .toSorted((a, b) => advantage(b.row) - advantage(a.row));
-  const step = (ranked.length - 1) / (SAMPLE_ROWS - 1);
-  const ranks = new Set(Array.from({ length: SAMPLE_ROWS }, (_, i) => Math.round(i * step)));
-  const rows = [...headlines, ...ranked.filter((_, rank) => ranks.has(rank))].map(({ product, row }) =>
-    [PRODUCTS[product]!.name, row.peer].concat(cellsOf(row)),
-  );
+  const rows = results.flatMap(({ product, comparisons }) => {
+    const { name, headline } = PRODUCTS[product]!;
+    if (headline === undefined) return [];
+    const row = comparisons.findLast(({ what }) => what === headline);
+    if (row === undefined) throw new Error(`${product} lacks the front page's row "${headline}"`);
+    return [[name, row.what, medianText([median(row.ours)], row.unit), row.peer, verdict(row)]];
+  });
   const paragraphs = [
-    `${tally(results, "in [the benchmarks](bench/README.md)")} The first rows below are about the lock. The others are an even sample of the rest, from our best result to our worst.`,
-    table(["Part", "Compared with", "Measurement", "Quorate", "The other", "Result"], rows),
-    `Each figure is a median with its range, and overlapping ranges are a tie. ${measuredOn(results)}`,
+    table(["Part", "Measurement", "Quorate", "Compared with", "Result"], rows),
+    `${tally(results, "in [the benchmarks](bench/README.md)")} ${measuredOn(results)}`,
   ];
   return withBlock(page, "summary", paragraphs.join("\n\n"));
 }

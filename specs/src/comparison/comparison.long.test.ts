@@ -84,6 +84,34 @@ test("no page has a handwritten table with metrics of several protocols", () => 
   }
 });
 
+test("the README's table of the ten protocols has the figures of quorate compare", () => {
+  const cellsOf = (text: string, start: string): readonly string[] => {
+    const row = text.split("\n").find((line) => line.startsWith(`| ${start}`)) ?? assert.fail(`no row for ${start}`);
+    return row.split(/ *\| */).slice(1);
+  };
+  const measuredAs = {
+    Raft: "Raft",
+    Paxos: "Multi-Paxos",
+    Gossip: "SWIM",
+    "Two-phase commit": "Two-phase commit",
+    "Three-phase commit": "Three-phase commit",
+    "Vector clocks": "Vector clock",
+    Chubby: "Chubby",
+    ZooKeeper: "Zab",
+    CRDTs: "CRDT",
+    Blockchains: "Proof of stake",
+  };
+  for (const [shown, name] of Object.entries(measuredAs)) {
+    const [, , tolerates, cost] = cellsOf(read("README.md"), `[${shown}]`);
+    const isClock = name === "Vector clock";
+    const [, , ofTen, ofHundred] = cellsOf(texts.get(isClock ? "clocks" : "messages")!, name);
+    assert.equal(cost, `${ofTen} / ${ofHundred}${isClock ? " bytes per stamp" : ""}`, shown);
+    if (!isClock) assert.equal(/\d+/.exec(tolerates!)?.[0] ?? "0", cellsOf(texts.get("crashes")!, name)[1], shown);
+  }
+  assert.match(read("README.md"), /\[10,000 simulated/);
+  assert.match(cellsOf(texts.get("messages")!, "SWIM")[5]!, /^[\d,]+$/, "10,000 nodes are measured, and not computed");
+});
+
 test("followers receive each block about once, and all their transactions are included", () => {
   const rows = texts.get("followers")!.match(/^\| Proof.*/gm)!;
   assert.equal(rows.length, 3);

@@ -18,7 +18,7 @@ import { COMMAND_MS, ROOT } from "./installed-package.ts";
 /** The first start downloads the dependencies and builds the package. */
 const START_MS = 600_000;
 
-test("after npm start in a fresh clone, the README's lock runs on the oldest Node", async (t) => {
+test("after npm start in a fresh clone, the README's examples and the tour run on the oldest Node", async (t) => {
   const clone = temporaryDirectory(t);
   // Copy the tracked files instead of cloning, so that uncommitted changes are tested too.
   const tracked = await run("git", ["-C", ROOT, "ls-files"]);
@@ -32,7 +32,16 @@ test("after npm start in a fresh clone, the README's lock runs on the oldest Nod
   const [, etcd] = await cluster.prints(/"event":"ready".*?"etcd":"(.*?)"/, START_MS);
 
   fs.writeFileSync(path.join(clone, "invoice.ts"), exampleOf("A lock in a service"));
-  const lock = start("node", ["invoice.ts"], { NODE_OPTIONS: "--import=tsx", QUORATE_ENDPOINTS: etcd });
+  const lock = start("npx", ["tsx", "invoice.ts"], { QUORATE_ENDPOINTS: etcd });
   const { status, stdout, stderr } = await lock.complete("", COMMAND_MS);
   assert.deepEqual([status, stdout], [0, "invoice 1\n"], stderr);
+
+  fs.writeFileSync(path.join(clone, "job.ts"), exampleOf("A cron job"));
+  const job = start("node", ["--import=tsx", "job.ts"], { QUORATE_ENDPOINTS: etcd });
+  atEnd(t, () => job.kill());
+  await job.prints(/cleaning up/, COMMAND_MS);
+
+  const tour = await start("npm", ["run", "tour"]).complete("", START_MS);
+  assert.equal(tour.status, 0, tour.stdout + tour.stderr);
+  assert.match(tour.stdout, /\[10\/10\][^]*Every check has passed/);
 });
