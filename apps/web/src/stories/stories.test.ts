@@ -83,7 +83,8 @@ function beatsOf(name: string): Promise<readonly Beat[]> {
 
 for (const listing of STORIES) {
   test(`${listing.name}: each step is true in the run, and uses only what has been introduced`, async () => {
-    // `perform` throws if a claim is false. After a change to a protocol, another seed in the scene's run may mend it.
+    // `simulateStory` throws if a claim is false. After a change to a protocol, another seed in the scene's run may
+    // mend it.
     const beats = await beatsOf(listing.name);
     assertTermsComeFirst(beats);
     assert.equal(visibleCards(beats[0]!, beats[0]!.toMs).size, 1, "a story begins with one server");

@@ -135,7 +135,7 @@ export class HostedAdmission {
 
   /**
    * Returns the reason why a group may not run on this node, or "" if it may.
-   * @param hasLostPage - Whether the disk has a log, but no longer knows its id.
+   * @param hasLostId - Whether the disk has a log, but no longer knows its id.
    */
   faultOf(group: number, hasLostId: boolean = false): string {
     const { status, options } = this;

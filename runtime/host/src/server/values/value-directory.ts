@@ -29,7 +29,7 @@ export interface ValueDirectoryOptions {
   readonly load?: () => unknown;
 }
 
-/** Returns the function that opens a group's values in this data directory, for `Surroundings.valuesOf`. */
+/** Returns the function that opens a group's values in this data directory, for `Dependencies.valuesOf`. */
 export function valuesIn(dataDir: string): (options: Omit<ValueDirectoryOptions, "dataDir">) => ValueDirectory {
   return (options) => new ValueDirectory({ ...options, dataDir });
 }
