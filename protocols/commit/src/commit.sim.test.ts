@@ -400,3 +400,16 @@ test("an abandoned transaction does not prevent participants from removing recor
 test("the error for an invalid setting names it", () => {
   assert.throws(() => new TwoPhaseCommit({ voteMs: 0, retryMs: 1, checkpointRecords: 1 }), /commit.voteMs is 0/);
 });
+
+test("a refusal that the resource has not applied is settled again after a restart", () => {
+  const settled: CommitOutput[] = [];
+  const { simulation } = fourNodes({}, (node, output) => node === "d" && settled.push(output) > 0);
+  // The resource holds a transaction of which its node knows nothing, so the node refuses it.
+  simulation.request("d", { type: "recover", tx: "a.1.1" });
+  simulation.runFor(100);
+  simulation.crash("d");
+  settled.length = 0;
+  simulation.start("d");
+  simulation.runFor(100);
+  assert.deepEqual(settled, [{ type: "settle", tx: "a.1.1", outcome: "aborted" }]);
+});

@@ -10,6 +10,7 @@ import { test } from "node:test";
 import { AROUND_ADJUSTMENT, GENESIS, PERIOD_START } from "./bitcoin-headers.fixture.ts";
 import { verifyBitcoinHeaders } from "./bitcoin-verifier.fixture.ts";
 import type { WorkState } from "../state.ts";
+import { firstWorkState, nextWorkState } from "./rules.ts";
 import { retarget, BITCOIN, bitsOf, targetOf, workOf } from "./targets.ts";
 
 function sha256d(bytes: Uint8Array): Uint8Array {
@@ -86,4 +87,11 @@ test("a changed header of the main chain is invalid", () => {
     verify((headers) => headers.fill(0, at(4, 68), at(4, 72))),
     /header 554394: work-R3/,
   );
+});
+
+test("a block adds its work to the chain's weight, and not just 1", () => {
+  const bits = 0x2000ffff;
+  const first = firstWorkState({ timestamp: 0, bits });
+  const next = nextWorkState(first, { timestamp: 1, bits }, { blockMs: 1000, periodBlocks: 10, limitBits: bits });
+  assert.equal(Object(next).work, 2n * first.work);
 });
