@@ -1,4 +1,5 @@
-// Several examples import this file. It runs `quorate up`, so each node of their cluster is a process that they can kill.
+// Several examples import this file. It runs `quorate up`, so each node of their cluster is a process that they can
+// kill.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";

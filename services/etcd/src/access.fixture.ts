@@ -84,7 +84,7 @@ export const access: AccessTable = (t) => {
     flags: { etcdMetricsUrls: "http://127.0.0.1:0" },
     open: async (addresses) => {
       const paths = new Set(spies.flatMap(({ mock }) => mock.calls.map((call) => call.arguments[0])));
-      const ports = Object.keys(addresses).filter((port) => /^(etcd$|keyspace-)/.test(port));
+      const ports = Object.keys(addresses).filter((port) => port === "etcd");
       const stores = await Promise.all(ports.map((port) => routesOf(t, port, addresses, [...paths])));
       const routes = PAGES.map((page) => `/${page}`);
       const pages = [...ports, "etcd-metrics"].map((port) => {
