@@ -92,11 +92,11 @@ async function demonstrate(protocol: Settings["protocol"]) {
 }
 
 // A replica's process gets its settings as the argument. You can pass the name of one protocol, to see only that.
-const [given] = process.argv.slice(2);
-if (process.send) await runReplica(JSON.parse(given ?? ""));
+const [given = ""] = process.argv.slice(2);
+if (process.send) await runReplica(JSON.parse(given));
 else
   for (const protocol of ["raft", "paxos", "zab"] as const)
-    if (protocol === (given ?? protocol)) await demonstrate(protocol);
+    if (given === "" || given === protocol) await demonstrate(protocol);
 
 // Prints:
 // raft

@@ -168,11 +168,11 @@ async function demonstrate(protocol: Settings["protocol"]) {
 }
 
 // A bank's process gets its settings as the argument. You can pass the name of one protocol, to see only that.
-const [given] = process.argv.slice(2);
-if (process.send) await runBank(JSON.parse(given ?? ""));
+const [given = ""] = process.argv.slice(2);
+if (process.send) await runBank(JSON.parse(given));
 else
   for (const protocol of ["two-phase commit", "three-phase commit", "Paxos Commit"] as const)
-    if (protocol === (given ?? protocol)) await demonstrate(protocol);
+    if (given === "" || given === protocol) await demonstrate(protocol);
 
 // Prints:
 // two-phase commit

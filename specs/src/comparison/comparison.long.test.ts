@@ -76,6 +76,8 @@ test("no page has a handwritten table with metrics of several protocols", () => 
   for (const page of PAGES) {
     for (const table of read(page)
       .replaceAll(INCLUDED, "")
+      // The benchmarks write this block, and have a test of their own for it.
+      .replace(/<!-- bench summary -->[^]*?<!-- end -->/, "")
       .match(/(?:^\|.*\n)+/gm) ?? []) {
       const named = new Set(names.filter((name) => table.toLowerCase().includes(`| ${name}`)));
       const hasFigure = /\| \d[\d.,]*(?: m?s)? +\|/.test(table);
