@@ -7,6 +7,9 @@ import { sidebar } from "./pages.mjs";
 /** The sidebar's groups for contributors. Their pages are found only by their titles. */
 const FOR_CONTRIBUTORS = new Set(["Protocol rules", "Internals"]);
 
+/** Matches the generated tables of measurements. They are mostly numbers, which nobody searches for. */
+const MEASURED = /<!-- (bench|quorate compare) .*?<!-- end -->/gs;
+
 /** Returns the options for VitePress's local search. */
 export function searchOptions() {
   const groups = sidebar();
@@ -18,7 +21,7 @@ export function searchOptions() {
     if (!listed.has(page)) return "";
     // Of the API reference, keep the names of the exports and of their methods.
     if (page.startsWith("api/")) return headings(markdown, /^(##? .*|### \w+\(\).*)$/gm);
-    return forUsers.has(page) ? markdown : headings(markdown, /^# .*/m);
+    return forUsers.has(page) ? markdown.replaceAll(MEASURED, "") : headings(markdown, /^# .*/m);
   };
   return {
     detailedView: false,
