@@ -17,8 +17,13 @@ const COLUMNS = ["JOB", "SCHEDULE", "LAST DUE", "OUTCOME", "DURATION", "INSTANCE
 export async function listJobs(prefix: string = "", flags: ClientFlags, terminal: Terminal): Promise<ExitStatus> {
   const { protocol, url, options } = targetOf(flags);
   if (protocol === "chubby") throw new CliError({ code: "usage", reason: "Chubby has no scheduled jobs" });
-  await using q = connect(url, { ...options, timeoutMs: TIMEOUT_MS });
-  const jobs = await q.jobs({ prefix });
+  const q = connect(url, { ...options, timeoutMs: TIMEOUT_MS });
+  let jobs: readonly JobStatus[];
+  try {
+    jobs = await q.jobs({ prefix });
+  } finally {
+    await q.close();
+  }
   terminal.write(
     flags.json === true ? `${JSON.stringify(jobs)}\n` : table(COLUMNS, jobs.flatMap(rowsOf), terminal.paint),
   );
