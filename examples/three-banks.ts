@@ -16,7 +16,9 @@ import { commitCodecs, PaxosCommit, ThreePhaseCommit, TwoPhaseCommit } from "quo
 import { run } from "quorate/process";
 
 const BANKS = ["north", "east", "south"];
-// The other banks can take over only when the time for voting is up, so a short one speeds up the example.
+// The other banks can take over only when the time for voting is up, so a short one speeds up the example. In
+// two-phase commit only the coordinator acts on that timeout, and a long one keeps it from aborting before it is
+// killed.
 const PROTOCOLS = {
   "two-phase commit": () => new TwoPhaseCommit({ voteMs: 60_000 }),
   "three-phase commit": () => new ThreePhaseCommit({ voteMs: 1500 }),

@@ -23,10 +23,7 @@ export async function homePage() {
     .replace(/^```sh\nnpm start[^]*?^```/m, "")
     // Leave out the README's instructions for running the examples, because `INSTALL` gives the site's own.
     .replace(/^To run either example, .*/m, "")
-    .replace(
-      / To watch the protocols in your browser, .*/,
-      " You can also [watch the protocols in the lab](docs/guides/lab.md).",
-    )
+    .replace(/^`npm run tour .*/m, "You can also [watch the protocols in the lab](docs/guides/lab.md).")
     .replace(/, which `npm run docs` .*/, "")
     .replace(/^<img .*lab\.png.*/m, "");
   const events = await record(/^```.*\n([^]*?)^```/m.exec(example)[1]);

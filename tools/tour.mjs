@@ -25,7 +25,7 @@ const STEPS = {
     example: "seat-map.ts",
     part: "paxos",
     broke: "We killed the leader right after it had sold a seat.",
-    held: "The new leader knew of the sale, and did not sell that seat again.",
+    held: "The seat was not sold again. Unlike in Raft, any replica may take over, and first asks a majority what it lacks.",
   },
   gossip: {
     title: "Gossip: three agents watch each other",
@@ -85,7 +85,9 @@ const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(STEPS);
 const unknown = names.find((name) => !Object.hasOwn(STEPS, name));
 if (unknown !== undefined) {
-  console.error(`The tour has no step ${unknown}. Its steps are: ${Object.keys(STEPS).join(", ")}.`);
+  console.error(
+    `The tour has no step ${unknown}. Run npm run tour -- STEP, with one of: ${Object.keys(STEPS).join(", ")}.`,
+  );
   process.exit(2);
 }
 
@@ -112,7 +114,9 @@ for (const [i, name] of names.entries()) {
   console.log(`  Read docs/protocols/${name}.md and examples/${step.example} (${secondsSince(beganMs)} s)`);
 }
 console.log(
-  failed.length > 0 ? `\nFailed: ${failed.join(", ")}` : `\nEvery check has passed, in ${secondsSince(0)} s.`,
+  failed.length > 0
+    ? `\nFailed: ${failed.join(", ")}`
+    : `\nEvery check has passed, in ${secondsSince(0)} s. docs/reference/comparison.md compares the protocols.`,
 );
 process.exitCode = failed.length > 0 ? 1 : 0;
 
