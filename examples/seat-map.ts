@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
-import { createServer } from "node:net";
+import { connect, createServer } from "node:net";
 import os from "node:os";
 import path from "node:path";
 import { type Machine, open, Refusal } from "quorate/consensus";
@@ -63,12 +63,18 @@ async function startReplica(settings: Settings) {
   return { name: settings.name, book, kill };
 }
 
+/** Finds free ports. Each has just closed a connection, which keeps Linux from handing it out again at once. */
 async function freeAddresses(names: string[]) {
-  const servers = names.map((name) => ({ name, server: createServer().listen(0, "127.0.0.1") }));
-  await Promise.all(servers.map(({ server }) => once(server, "listening")));
-  const addresses = servers.map(({ name, server }) => [name, `127.0.0.1:${Object(server.address()).port}`]);
-  await Promise.all(servers.map(({ server }) => once(server.close(), "close")));
-  return Object.fromEntries(addresses);
+  const addresses: Record<string, string> = {};
+  for (const name of names) {
+    const server = createServer((socket) => socket.destroy());
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const { port } = Object(server.address());
+    await once(connect(port, "127.0.0.1").resume(), "close");
+    await once(server.close(), "close");
+    addresses[name] = `127.0.0.1:${port}`;
+  }
+  return addresses;
 }
 
 async function demonstrate(protocol: Settings["protocol"]) {

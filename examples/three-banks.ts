@@ -8,7 +8,7 @@
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
-import { createServer } from "node:net";
+import { connect, createServer } from "node:net";
 import os from "node:os";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -134,12 +134,18 @@ async function beginTransfer(coordinator: Bank, others: Bank[], isSlow: boolean)
   while (Date.now() < endMs && !(await accountsOf(others)).every(({ voted }) => voted.includes(tx))) await sleep(20);
 }
 
+/** Finds free ports. Each has just closed a connection, which keeps Linux from handing it out again at once. */
 async function freeAddresses() {
-  const servers = BANKS.map((name) => ({ name, server: createServer().listen(0, "127.0.0.1") }));
-  await Promise.all(servers.map(({ server }) => once(server, "listening")));
-  const addresses = servers.map(({ name, server }) => [name, `127.0.0.1:${Object(server.address()).port}`]);
-  await Promise.all(servers.map(({ server }) => once(server.close(), "close")));
-  return Object.fromEntries(addresses);
+  const addresses: Record<string, string> = {};
+  for (const name of BANKS) {
+    const server = createServer((socket) => socket.destroy());
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const { port } = Object(server.address());
+    await once(connect(port, "127.0.0.1").resume(), "close");
+    await once(server.close(), "close");
+    addresses[name] = `127.0.0.1:${port}`;
+  }
+  return addresses;
 }
 
 async function demonstrate(protocol: Settings["protocol"]) {

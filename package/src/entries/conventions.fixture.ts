@@ -11,7 +11,7 @@ import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { EventEmitter, once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
+import { type AddressInfo, createConnection, createServer } from "node:net";
 import os from "node:os";
 import path from "node:path";
 import { after, before, test } from "node:test";
@@ -544,12 +544,14 @@ function during<T>(start: (hold: (argument: T) => Promise<void>) => Promise<unkn
   });
 }
 
+/** Returns two free addresses. Each port has just closed a connection, so Linux gives it to no other test meanwhile. */
 async function twoMembers(): Promise<Readonly<Record<"a" | "b", string>>> {
-  const servers = [createServer(), createServer()].map((server) => server.listen(0, "127.0.0.1"));
+  const servers = [0, 1].map(() => createServer((socket) => socket.destroy()).listen(0, "127.0.0.1"));
   await Promise.all(servers.map((server) => once(server, "listening")));
-  const [a, b] = servers.map((server) => `127.0.0.1:${(server.address() as AddressInfo).port}`);
+  const ports = servers.map((server) => (server.address() as AddressInfo).port);
+  await Promise.all(ports.map((port) => once(createConnection(port, "127.0.0.1").resume(), "close")));
   await Promise.all(servers.map((server) => once(server.close(), "close")));
-  return { a: a!, b: b! };
+  return { a: `127.0.0.1:${ports[0]}`, b: `127.0.0.1:${ports[1]}` };
 }
 
 /** Starts two members and closes one, which leaves the other without a majority. */
