@@ -80,7 +80,7 @@ export const MARKS: readonly Mark[] = [
 const WRITE_MS = 60;
 /** The mean interval between actions until the cluster has a leader. Founding takes only a few round trips. */
 const FOUNDING_ACTION_MS = 30;
-/** The longest that the effect of an action lasts. */
+/** The longest time for which an operator's temporary action, such as switching a node off, stays in effect. */
 const EFFECT_MS = 3000;
 /**
  * A persistent state may mention this many disks of one member in a list: one for each of two groups, and one that

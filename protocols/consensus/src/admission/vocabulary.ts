@@ -315,7 +315,7 @@ export type StopReason =
    * cluster has no place for it.
    */
   | { readonly type: "clusterReplacedMustExit"; readonly peer: NodeId }
-  /** The node must restart, because the cluster resumes from this disk, which has got a new id for that. */
+  /** The cluster resumes from this disk, which now has a new id. The node must restart to run its groups under it. */
   | { readonly type: "resumes" }
   /** The cluster has several members, but with these settings an empty disk would found it again alone. */
   | { readonly type: "foundsAlone" };

@@ -210,7 +210,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     if (reason === "" || document === undefined || document.isStored) return reason;
     if (nowMs < document.nextMeasureMs) return reason;
     // The estimate counts every update since the document was stored, even if its content has been deleted again.
-    // Storing it gives the exact size.
+    // So we store the document now, which replaces the estimate by its exact size.
     const estimate = document.bytes;
     this.store(document);
     if (estimate - document.bytes < MEASURE_GAIN * estimate) document.nextMeasureMs = nowMs + MEASURE_MS;

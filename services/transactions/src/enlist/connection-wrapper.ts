@@ -110,7 +110,8 @@ export class ConnectionWrapper {
         return () => this.isReleased || link.destroy();
       case "on":
         return (event: string, listener: Listener) => this.listen(event, listener);
-      // A statement that `mysql2` has prepared would bypass the wrapper, and the other two would end the transaction.
+      // We refuse these three methods of `mysql2`. The statement that `prepare` returns would bypass this wrapper, and
+      // `reset` and `changeUser` would end the transaction.
       case "prepare":
       case "reset":
       case "changeUser":

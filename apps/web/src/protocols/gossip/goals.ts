@@ -38,7 +38,7 @@ export const GOALS: readonly Goal<GossipView>[] = [
   },
 ];
 
-/** Whether all running nodes hold the same belief, `belief`, about the event or fault that the picture is following. */
+/** Whether all running nodes hold `belief` about the event or fault that the picture follows. */
 function isShared(frame: Frame<GossipView>, belief: Belief): boolean {
   const count = countsOf(frame)[belief];
   return count > 0 && count === frame.running.length;

@@ -105,7 +105,10 @@ export class CallCounts implements CallObserver {
     this.next?.onHandled(path, code, durationMs);
   }
 
-  /** Returns the counters of a client version. Clients may send any text, so we limit the versions' number and form. */
+  /**
+   * Returns the call counters for the version that a client has announced. A client can send any text, so a malformed
+   * version, or one beyond `MAX_VERSIONS`, is counted as unknown.
+   */
   private versionCountsOf(text: string): VersionCounts {
     const version = this.byVersion.size < MAX_VERSIONS && /^[\w.+-]{1,32}$/.test(text) ? text : UNKNOWN_VERSION;
     const counts = this.byVersion.get(version) ?? { unary: 0, stream: 0 };
