@@ -70,6 +70,16 @@ async function differenceOf(file: string, answer: Answer): Promise<readonly [unk
   return undefined;
 }
 
+test("the guide's figures count all expected failures", () => {
+  const guide = readFileSync(new URL("../../../../docs/guides/ethereum.md", import.meta.url), "utf8");
+  const figures = /passes (\d+) of the (\d+) \[public .*? and (\d+) of the (\d+) for `eth_simulateV1`/.exec(guide)!;
+  const [passed, total, passedSimulations, simulations] = figures.slice(1).map(Number);
+  const failures = Object.keys(EXPECTED_FAILURES);
+  const failedSimulations = failures.filter((name) => name.startsWith("eth_simulateV1/")).length;
+  assert.equal(simulations! - passedSimulations!, failedSimulations);
+  assert.equal(total! - passed!, failures.length - failedSimulations);
+});
+
 test("the public tests for JSON-RPC pass, except for the expected failures", async (t) => {
   const directory = process.env["QUORATE_EXECUTION_APIS"];
   if (directory === undefined) return t.skip("QUORATE_EXECUTION_APIS is not set: see tests/README.md");
