@@ -148,8 +148,9 @@ export class Holder {
   private released: Promise<boolean> | undefined;
 
   /**
-   * Waits for the lock. Resolves to undefined if the request has `ifFree` and the lock is busy. If the call has a
-   * timeout, it joins the queue again after it has lost its place, until that time has passed.
+   * Waits for the lock. Resolves to undefined if the request has `ifFree` and the lock is busy. The call joins the
+   * queue again if the server has forgotten its place. A call with a timeout does so after any loss of its place, until
+   * that time has passed.
    * @throws QuorateError `lost` if the place is lost, `unavailable` or `refused` if there is none, or the error of
    *   `locking.wait`.
    */
@@ -159,9 +160,9 @@ export class Holder {
     try {
       for (;;) {
         const place = await awaitTurn(locking, request);
-        if (place !== "lost") return place && new Holder(locking, request, place);
+        if (typeof place !== "string") return place && new Holder(locking, request, place);
         wait.isBusy = false;
-        if (wait.timeoutMs === undefined) throw lostLock(request.name);
+        if (place === "lost" && wait.timeoutMs === undefined) throw lostLock(request.name);
       }
     } finally {
       clearInterval(running);
@@ -249,7 +250,10 @@ export class Holder {
 /**
  * Joins the queue once, and waits until the place holds the lock. A place that it does not return has been released.
  */
-async function awaitTurn({ joins, wait }: Locking, request: LockRequest): Promise<Place | "lost" | undefined> {
+async function awaitTurn(
+  { joins, wait }: Locking,
+  request: LockRequest,
+): Promise<Place | "lost" | "forgotten" | undefined> {
   const { signal } = wait;
   signal.throwIfAborted();
   const joining = joins.join(request, wait);
@@ -262,7 +266,7 @@ async function awaitTurn({ joins, wait }: Locking, request: LockRequest): Promis
     }
     if (place?.state !== "lost") return place;
     await place.release();
-    return "lost";
+    return place.wasForgotten ? "forgotten" : "lost";
   } catch (error) {
     // The call has given up, but its request may be under way. Release the place whenever it arrives.
     const leaving = joining.then(

@@ -97,6 +97,11 @@ export class Place {
   onChange = (): void => {};
   /** Whether the place has ever held the lock. If so, work may be running under it, even after it was lost. */
   wasGranted = false;
+  /**
+   * Whether the server has lost the entry while it was waiting, although the client renewed it in time. PostgreSQL can
+   * do that in a crash. The call then joins the queue again, because nothing is wrong with it or with its connection.
+   */
+  wasForgotten = false;
   private readonly lease: PlaceOptions["lease"];
   private isLost = false;
 

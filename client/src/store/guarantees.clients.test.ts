@@ -11,7 +11,7 @@ import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { until } from "@quorate/testkit/wait";
 
 import { serverAt } from "../suites/servers.fixture.ts";
-import { behindProxy, fence, hold, isFree, session, withHost } from "./postgres.fixture.ts";
+import { behindProxy, fence, hold, isFree, session, untilWaiting, withHost } from "./postgres.fixture.ts";
 import { PostgresStore } from "./postgres.ts";
 import { hexOf, type QueueRequest, textOfHex } from "./store.ts";
 import { ALL_HOLDS, underLoad } from "./workload.fixture.ts";
@@ -161,6 +161,20 @@ for (const failure of ["a crash", "the promotion of a synchronous standby"]) {
     });
   }
 }
+
+test("a waiter whose place PostgreSQL has lost joins the end of the queue, even without a timeout", async (t) => {
+  const { server, at } = await start(t);
+  const q = at(server).client();
+  const holder = await hold(t, q, "job", LONG);
+  const order: string[] = [];
+  const calls = ["first", "second"].map((value) => q.lock("job", () => order.push(value), { ...LONG, value }));
+  await untilWaiting(q, "job", 2);
+  // The tests above show that a crash can do this.
+  await server.sql("DELETE FROM quorate_client.leases WHERE value = 'first'", "app");
+  await Promise.race([untilWaiting(q, "job", 2), ...calls]);
+  await Promise.all([holder.release(), ...calls]);
+  assert.deepEqual(order, ["second", "first"]);
+});
 
 test("the promotion of a lagging standby loses writes, but locks stay exclusive and tokens rise", async (t) => {
   const { primary, both, lag, promote } = await startPair(t);

@@ -298,7 +298,7 @@ export class Sync {
     const gone = new Set(lost);
     for (const id of request.renew) {
       const lease = this.leases.get(id);
-      if (gone.has(id)) lease?.validity.end();
+      if (gone.has(id)) this.onGone(id);
       else lease?.validity.renew(askedAt, lease.ttlMs);
     }
     for (const asked of request.queues) {
@@ -314,6 +314,13 @@ export class Sync {
       this.due.keys = this.answeredAt + (isListening && dueMs > 0 ? dueMs : POLL_MS);
     }
     for (const observer of this.observers) observer();
+  }
+
+  /** Ends a lease or an entry that the store has refused to renew. */
+  private onGone(id: string): void {
+    const waiter = this.queues.get(this.names.get(id) ?? "")?.waiting.get(id);
+    if (waiter?.state === "waiting") waiter.wasForgotten = true;
+    this.leases.get(id)?.validity.end();
   }
 
   private onFailure(request: SyncRequest, error: unknown): Promise<void> {
