@@ -502,7 +502,11 @@ test("a stored replica loses no saved edit while its tabs crash, close and hang,
   }
   const hanging = await profile.newCDPSession(tabs[0]!);
   await hanging.send("Debugger.enable");
-  await Promise.all([new Promise((paused) => hanging.once("Debugger.paused", paused)), hanging.send("Debugger.pause")]);
+  const paused = new Promise((resolve) => hanging.once("Debugger.paused", resolve));
+  // The tab stops in a task of its own, as it does when the browser freezes it or the application loops. The command
+  // `Debugger.pause` could also stop it between two of our statements, with a transaction that is only half written.
+  void hanging.send("Runtime.evaluate", { expression: "setTimeout(() => { debugger; })" }).catch(() => {});
+  await paused;
   await progress();
 
   const { processInfo } = await (await profile.browser()!.newBrowserCDPSession()).send("SystemInfo.getProcessInfo");
