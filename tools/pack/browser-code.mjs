@@ -22,7 +22,12 @@ export async function writeBrowserCode(directory) {
     platform: "browser",
     transform: { target: "es2023" },
     plugins: [withoutWs, { name: "pure", renderChunk: (code, { fileName }) => markedPure(fileName, code) }],
-    output: { dir: directory, preserveModules: true },
+    output: {
+      dir: directory,
+      preserveModules: true,
+      // The `package.json` below would not apply to the files in a folder named `node_modules`.
+      entryFileNames: ({ name }) => `${name.replaceAll("node_modules", "vendor")}.js`,
+    },
   });
   writeFileSync(`${directory}/package.json`, '{ "type": "module", "sideEffects": false }\n');
   return inputs;

@@ -153,3 +153,8 @@ test("the package has the build that the tests and the benchmarks run", () => {
   assert.ok(files.includes("quorate.js"));
   for (const file of files) assert.ok(read(`dist/${file}`) === read(path.join(build, file)), file);
 });
+
+test("no code is in a folder named node_modules, where the package's own manifests would not apply", () => {
+  const misplaced = filesIn(path.join(PACKAGE, "dist")).filter((file) => file.includes("node_modules"));
+  assert.deepEqual(misplaced, []);
+});
