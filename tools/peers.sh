@@ -17,7 +17,7 @@ declare -A recipes=(
   [buf]="from_npm @bufbuild/buf@1.76.0 @bufbuild/protoc-gen-es@2.17.0" # For tools/protobuf.mjs.
   [bun]="from_npm bun@1.5.0"
   [chat]="from_project ../examples/chat $(git hash-object examples/chat/package.json)"
-  [debian-host]="debian_system bookworm 20 dbus libpam-systemd openssh-server polkitd sudo systemd-container" # For the deployment guide.
+  [debian-host]="debian_system bookworm 26 dbus libpam-systemd openssh-server polkitd sudo systemd-container" # For the deployment guide.
   [deno]="from_npm deno@2.9.6"
   [earlier]="from_history $(tools/earlier-release.sh)"
   [editor]="from_project ../examples/editor $(git hash-object examples/editor/package.json)"
@@ -50,10 +50,6 @@ declare -A recipes=(
   [mysql-oldest]="from_conda mysql-server=8.0.19"
   [nestjs]="from_project ../examples/nestjs $(git hash-object examples/nestjs/package.json)"
   [nextjs]="from_npm next@16.5.3 react@19.3.1 react-dom@19.3.1"
-  [node-20]="from_conda nodejs=20" # The oldest release that the package accepts.
-  [node-22]="from_conda nodejs=22"
-  [node-24]="from_conda nodejs=24"
-  [node-26]="from_conda nodejs=26" # The release in our image, on which tools/image-node.mjs runs the long tests.
   [opentelemetry]="from_npm @opentelemetry/sdk-trace-node@2.12.2"
   [orms]="orms_from_project $(git hash-object tests/orms/{package.json,schema.prisma} | xargs)"
   [package-managers]="from_npm @yarnpkg/cli-dist@4.19.0 pnpm@12.31.0"
@@ -73,7 +69,7 @@ declare -A recipes=(
   [tools]="from_npm @arethetypeswrong/cli@0.18.5 jest@30.5.2 ts-jest@29 typescript@5 vite@8.4.6 vitest@5.1.2"
   [trivy]="from_conda trivy=0.70" # Reads the package's bill of materials.
   [verrou]="from_npm @verrou/core@0.5.2 knex@3 pg@8.23.1" # For bench/.
-  [windows]="windows_node_under_wine 22"
+  [windows]="windows_node_under_wine 26"
   [zookeeper]="zookeeper_from_debian_suite forky 4.1.2"
   [zookeeper-3.4]="from_debian_suite bullseye libzookeeper-java"
 )

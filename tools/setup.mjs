@@ -5,9 +5,8 @@
  *
  *     node tools/setup.mjs [--product | --examples]
  *
- * `--product` prepares only what a node needs: no tools for development, no tests, no check of types. It includes tsx,
- * with which Node 20 runs the README's example. `--examples` installs everything, because the examples use other
- * libraries, but compiles no tests.
+ * `--product` prepares only what a node needs: no tools for development, no tests, no check of types.
+ * `--examples` installs everything, because the examples use other libraries, but compiles no tests.
  */
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -23,9 +22,8 @@ const REMINDER_MS = 10_000;
 
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 
-const [major, minor] = process.versions.node.split(".").map(Number);
-if (major < 20 || (major === 20 && minor < 19)) {
-  console.error(`Quorate needs Node 20.19 or newer; this is ${process.versions.node}.`);
+if (Number.parseInt(process.versions.node, 10) < 26) {
+  console.error(`Quorate needs Node 26 or newer; this is ${process.versions.node}.`);
   process.exit(1);
 }
 

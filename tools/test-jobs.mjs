@@ -77,10 +77,6 @@ const ROWS = {
   paxos: onEngine("paxos", [...ETCD_CLIENTS, ...ZOOKEEPER_CLIENTS]),
   zab: onEngine("zab", ETCD_CLIENTS),
   raft: onEngine("raft", [...ZOOKEEPER_CLIENTS, "node-zookeeper."]),
-  // All other rows of `long` and `peers` run on the Node of our image. These test the package on the older ones.
-  "node-20": onNode("node-20"),
-  "node-22": onNode("node-22"),
-  "node-24": onNode("node-24"),
   // The quick tests that touch the operating system, on Node for Windows under Wine. Pure protocols and simulations are
   // left out, because Wine is slow. Tests that cannot pass on Windows itself are marked in their own files (see
   // testkit/src/platform.ts), so `except` has only those that fail because of Wine.
@@ -240,11 +236,3 @@ function installSite() {
 /**
  * Runs the package's tests on the Node of this peer. It also comes first on the PATH, for the commands that they start.
  */
-function onNode(peer) {
-  const prepare = async () => {
-    const { peerFile } = await import("../testkit/dist/peers/installed.js");
-    const env = { PATH: [peerFile(peer, "env/bin"), process.env.PATH].join(path.delimiter) };
-    return { env, launch: (args) => [peerFile(peer, "env/bin/node"), ...args] };
-  };
-  return { command: "peers", kind: "long", only: ["package/package."], prepare };
-}

@@ -123,11 +123,9 @@ process.exitCode = failed.length > 0 ? 1 : 0;
 /** Runs a step's example and shows its output. Resolves to what is wrong with that, if anything is. */
 async function run({ example, part }) {
   const file = path.join(ROOT, "examples", example);
-  // Newer versions of Node run TypeScript by themselves.
-  const loader = process.features.typescript ? ["--no-warnings"] : ["--import", import.meta.resolve("tsx")];
   const places = { TMPDIR: folder, TEMP: folder, TMP: folder, HOME: folder, USERPROFILE: folder };
   const variables = Object.entries(process.env).filter(([name]) => !name.startsWith("QUORATE_"));
-  running = spawn(process.execPath, [...loader, file, ...(part ? [part] : [])], {
+  running = spawn(process.execPath, [file, ...(part ? [part] : [])], {
     cwd: folder,
     env: { ...Object.fromEntries(variables), ...places },
     stdio: ["ignore", "pipe", "pipe"],

@@ -23,7 +23,7 @@ jobs:
     timeout-minutes: 180
     # test.yml explains the container and the first steps.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     env:
       SHARD: ${{ matrix.shard }}

@@ -56,7 +56,6 @@ jobs:
           name: package
       - uses: actions/setup-node@v5
         with:
-          # Trusted publishing needs npm 11.5.1, which Node 22 lacks.
           node-version: 26
           package-manager-cache: false
       - name: Publish

@@ -14,13 +14,11 @@ permissions:
 
 jobs:
   quick:
-    name: Quick tests on ${{ matrix.os }} with Node ${{ matrix.node }}
+    name: Quick tests on ${{ matrix.os }}
     strategy:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
-        # The oldest version that the package accepts, and those that the Node project supports.
-        node: ["20.19", "22", "24", "26"]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     steps:
@@ -29,7 +27,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
       - run: npm test
 
   ci:
@@ -37,8 +35,8 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 120
     container:
-      # tools/peers.sh installs the packages of Debian 12, and the newer versions of Node for the tests of the package.
-      image: node:20-bookworm
+      # tools/peers.sh installs the packages of Debian 12.
+      image: node:26-bookworm
       # Some tests make network namespaces and mount file systems. --init reaps the processes that tests kill.
       options: --privileged --init
     steps:

@@ -21,8 +21,8 @@ export function withLimit<T>(
 }
 
 /**
- * Like `AbortSignal.any`, which we avoid because in Node 20 it leaks memory with long-lived source signals. Call
- * `detach` to remove the listeners.
+ * Like `AbortSignal.any`, but the signal's listeners run outside the async context of whoever aborts a source. Call
+ * `detach` to stop listening to the sources.
  */
 export function anyOf(...sources: readonly (AbortSignal | undefined)[]): {
   readonly signal: AbortSignal;

@@ -49,7 +49,7 @@ export class Authority {
         ? undefined
         : extension(x509.id_ce_subjectAltName, new x509.SubjectAlternativeName(alternatives));
     const cert = this.certify(distinguished(commonName), key, named, validity);
-    return { cert, key: key.export({ type: "pkcs8", format: "pem" }).toString() };
+    return { cert, key: key.export({ type: "pkcs8", format: "pem" }) };
   }
 
   /** Issues a certificate and key, and adds this authority's certificate as the trusted `ca`. */

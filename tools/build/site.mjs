@@ -19,7 +19,7 @@ export async function writeSite(directory) {
       custody: "apps/web/src/custody/page.tsx",
     },
     platform: "browser",
-    transform: { target: "es2023", jsx: { importSource: "preact" } },
+    transform: { target: "es2025", jsx: { importSource: "preact" } },
     plugins: [withoutNode],
     output: { dir: directory, minify: true },
   });

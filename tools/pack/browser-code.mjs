@@ -20,7 +20,7 @@ export async function writeBrowserCode(directory) {
   const inputs = await bundle({
     input: Object.fromEntries(entries.filter(({ isPortable }) => isPortable).map(({ name, source }) => [name, source])),
     platform: "browser",
-    transform: { target: "es2023" },
+    transform: { target: "es2025" },
     plugins: [withoutWs, { name: "pure", renderChunk: (code, { fileName }) => markedPure(fileName, code) }],
     output: {
       dir: directory,

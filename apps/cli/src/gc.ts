@@ -50,9 +50,9 @@ export function collectLater(): void {
 const SEMI_SPACE_BYTES = 3 << 20;
 
 /**
- * Keeps V8's young generation small, for `quorate etcd`. Under load, V8 grows it to 32 MB on Node 22 and to about
- * 50 MB on Node 26, which is a quarter of a member's memory. A member gains nothing from that, because its data lives
- * outside the heap and the objects of a request die at once.
+ * Keeps V8's young generation small, for `quorate etcd`. Under load, V8 grows it to about 50 MB, which is a quarter
+ * of a member's memory. A member gains nothing from that, because its data lives outside the heap and the objects of a
+ * request die at once.
  *
  * V8 reads `--max-semi-space-size` only at its start, so we switch the growth off and on instead. It has to be switched
  * on again because V8 shrinks the young generation of an idle process. We never shrink it ourselves, and
@@ -63,8 +63,7 @@ export function limitYoungGeneration(): void {
   if (/semi.space/.test(options)) return;
   let mayGrow = true;
   const observer = new PerformanceObserver(() => {
-    // `space_size` is no measure of the room, because from Node 24 on it counts only the pages that V8 is using just
-    // now.
+    // `space_size` is no measure of the room, because it counts only the pages that V8 is using just now.
     const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
     const isSmall = young === undefined || young.space_used_size + young.space_available_size < SEMI_SPACE_BYTES;
     if (isSmall !== mayGrow) setFlagsFromString(`--semi-space-growth-factor=${isSmall ? 2 : 1}`);

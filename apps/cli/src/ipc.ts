@@ -57,6 +57,6 @@ export class ParentChannel {
   close(): void {
     process.removeAllListeners("message");
     process.removeAllListeners("disconnect");
-    if (process.connected) process.disconnect();
+    if (process.connected) process.disconnect!();
   }
 }

@@ -109,8 +109,7 @@ export async function runNode(
   terminal: Terminal,
   { logger, onServing, onReady, onLeader, signal }: NodeHooks,
 ): Promise<void> {
-  let end: (end: End) => void = () => {};
-  const ended = new Promise<End>((resolve) => (end = resolve));
+  const { promise: ended, resolve: end } = Promise.withResolvers<End>();
   const release = onStopRequest(parent, signal, (graceMs) => end({ graceMs }));
   let node: RunningNode | undefined;
   let settings: CompleteSettings | undefined;

@@ -1,13 +1,12 @@
 /**
- * Node's compile cache, which keeps V8's bytecode between the starts of a node. Node 20 has none, so these calls do
+ * Node's compile cache, which keeps V8's bytecode between the starts of a node. Deno has none, so these calls do
  * nothing there. The cache is in `NODE_COMPILE_CACHE`, or else in the temporary directory. A node that cannot write
  * there just starts without it.
  */
 
 import module from "node:module";
 
-// The cast is needed because we compile against the types of Node 20.
-const cache = module as { enableCompileCache?: () => void; flushCompileCache?: () => void };
+const cache: Partial<typeof module> = module;
 
 /**
  * Uses the cache for the modules that this thread loads from now on. A worker thread does not inherit that from its

@@ -31,7 +31,7 @@ export class WebSocketClient {
       this.accept = resolve;
       this.socket.once("error", reject);
     });
-    this.socket.on("data", (data) => this.receive(data));
+    this.socket.on("data", (data: Buffer) => this.receive(data));
     const headers = [
       `GET ${pathname} HTTP/1.1`,
       `Host: ${host}`,

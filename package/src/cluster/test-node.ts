@@ -91,7 +91,7 @@ export class TestNode {
     this.worker = worker;
     this.thread = worker;
     worker.on("message", (message: FromNode) => this.receive(message));
-    worker.on("error", (error) => this.ended(worker, error.message));
+    worker.on("error", (error: Error) => this.ended(worker, error.message));
     this.exited = new Promise((resolve) => worker.once("exit", resolve));
     void this.exited.then(() => this.ended(worker, "the node has exited"));
     await this.wait();

@@ -48,7 +48,7 @@ test("a name has the same meaning in all entry points", () => {
 test("each exported value appears in the code of a guide or an example", async () => {
   const words = new Set(GUIDES.flatMap((place) => codeIn(path.join(ROOT, place))).flatMap((code) => code.split(/\W+/)));
   const modules = await Promise.all(ENTRIES.map((entry) => import(entry) as Promise<object>));
-  // From Node 24 on, an import of CommonJS has one more name, which stands for the whole module.
+  // An import of CommonJS has one more name, which stands for the whole module.
   const names = modules.flatMap((module) => Object.keys(module)).filter((name) => name !== "module.exports");
   const unshown = names.filter((name) => !words.has(name));
   assert.deepEqual(unshown, []);

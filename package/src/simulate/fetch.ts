@@ -42,7 +42,7 @@ interface Dispatched {
   readonly body: AsyncIterable<Uint8Array> | Iterable<Uint8Array> | string | Uint8Array | null | undefined;
 }
 
-/** The callbacks of `fetch` up to Node 25. */
+/** The callbacks of the package `undici` up to version 7, which shares Node's dispatcher. */
 interface OldHandler {
   onConnect(abort: (reason: unknown) => void): void;
   onHeaders(status: number, headers: Buffer[], resume: () => void, statusText: string): void;
@@ -52,7 +52,7 @@ interface OldHandler {
   onError(error: unknown): void;
 }
 
-/** The callbacks of `fetch` since Node 26. */
+/** The callbacks of Node's own `fetch`. */
 interface NewHandler {
   onRequestStart(controller: object, context: object): void;
   onResponseStart(controller: object, status: number, headers: object, statusText: string): void;

@@ -4,25 +4,9 @@
  */
 
 import fs from "node:fs";
-import Module from "node:module";
+import { registerHooks } from "node:module";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
-
-type Hook<Context, Result> = (
-  name: string,
-  context: Context,
-  next: (name: string, context: Context) => Result & { readonly format?: string },
-) => Result & { readonly format?: string; readonly shortCircuit?: boolean };
-
-export interface Hooks {
-  resolve?: Hook<{ readonly conditions: Iterable<string>; readonly parentURL?: string }, { readonly url: string }>;
-  load?: Hook<unknown, { readonly source: string | Uint8Array }>;
-}
-
-type Register = (hooks: Hooks) => { deregister(): void };
-
-/** Node has had this function since version 22.15. */
-export const registerHooks: Register | undefined = (Module as { registerHooks?: Register }).registerHooks;
 
 /** Whether a file's extension or its nearest package.json declares the file to be an ES module. */
 export function isEsModule(file: string): boolean {
@@ -49,13 +33,13 @@ export function loadAsMain(url: string): void {
   const addition = `
     ;import ${JSON.stringify(caller)};
     export function quorateSetMain() { Object.assign(import.meta, { main: true, url: ${plainUrl} }); }`;
-  const hooks = registerHooks!({
+  const hooks = registerHooks({
     load(name, context, next) {
       if (name !== url) return next(name, context);
       hooks.deregister();
       const loaded = next(name, context);
       if (loaded.format?.startsWith("module") !== true) return loaded;
-      return { ...loaded, source: Buffer.from(loaded.source).toString() + addition };
+      return { ...loaded, source: Buffer.from(loaded.source as string | Uint8Array).toString() + addition };
     },
   });
 }
@@ -78,7 +62,7 @@ export function requireThroughImport(file: string, id: number, require: (name: s
   const requireWrapper = (kind: string, source: string): unknown => {
     const wrapper = `${file}.${kind}-${id}.mjs`;
     const url = pathToFileURL(wrapper).href;
-    const hooks = registerHooks!({
+    const hooks = registerHooks({
       resolve: (name, context, next) => (name === wrapper ? { url, shortCircuit: true } : next(name, context)),
       load(name, context, next) {
         if (name !== url) return next(name, context);

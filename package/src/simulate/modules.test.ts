@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import Module, { createRequire } from "node:module";
+import { createRequire } from "node:module";
 import os from "node:os";
 import path from "node:path";
 import { env } from "node:process";
@@ -12,7 +12,6 @@ import { simulate } from "../entries/testing.ts";
 import { type Body, failureOf } from "./failure.fixture.ts";
 
 const CALM = { seeds: 2, faults: [] } as const;
-const HAS_HOOKS = "registerHooks" in Module;
 const COUNTER = "let count = 0; module.exports = () => ++count;";
 const HTTP = 'process.getBuiltinModule("http")';
 
@@ -40,36 +39,32 @@ for (const [file, header] of Object.entries({
     await new Promise((resolve) => setTimeout(resolve, 1000));
     if (process.argv[1] === import.meta.filename)`,
 })) {
-  test(
-    `each start of ${file} has its own modules, but shares packages`,
-    { skip: file === "main.mjs" && !HAS_HOOKS },
-    async (t) => {
-      const main = project(t, {
-        [file]: `${header} ${HTTP}.createServer(async (_, response) => {
+  test(`each start of ${file} has its own modules, but shares packages`, async (t) => {
+    const main = project(t, {
+      [file]: `${header} ${HTTP}.createServer(async (_, response) => {
         shared();
         response.end(process.env.WHO + own() + named() + (await lazy()));
       }).listen(80);
       process.once("SIGTERM", () => {});`,
-        "own.cjs": COUNTER,
-        "lazy.cjs": COUNTER,
-        "lazy.mjs": "let count = 0; export const next = () => ++count;",
-        "node_modules/named/index.js": COUNTER,
-        "node_modules/shared/index.js": COUNTER,
-      });
-      const count = (name: string) => (createRequire(main)(name) as () => number)();
-      const listeners = process.listenerCount("SIGTERM");
-      count("./own.cjs");
-      await simulate(CALM, async ({ host }) => {
-        const [a] = ["a", "b"].map((WHO) => host(WHO, main, { env: { WHO }, ownPackages: ["named"] }));
-        const before = count("shared");
-        assert.deepEqual([await ask("a"), await ask("b"), await ask("a")], ["a111", "b111", "a222"]);
-        a!.restart();
-        assert.deepEqual([await ask("a"), await ask("b")], ["a111", "b222"]);
-        assert.deepEqual([count("shared") - before, process.env["WHO"]], [6, undefined]);
-      });
-      assert.deepEqual([count("./own.cjs"), process.listenerCount("SIGTERM")], [2, listeners]);
-    },
-  );
+      "own.cjs": COUNTER,
+      "lazy.cjs": COUNTER,
+      "lazy.mjs": "let count = 0; export const next = () => ++count;",
+      "node_modules/named/index.js": COUNTER,
+      "node_modules/shared/index.js": COUNTER,
+    });
+    const count = (name: string) => (createRequire(main)(name) as () => number)();
+    const listeners = process.listenerCount("SIGTERM");
+    count("./own.cjs");
+    await simulate(CALM, async ({ host }) => {
+      const [a] = ["a", "b"].map((WHO) => host(WHO, main, { env: { WHO }, ownPackages: ["named"] }));
+      const before = count("shared");
+      assert.deepEqual([await ask("a"), await ask("b"), await ask("a")], ["a111", "b111", "a222"]);
+      a!.restart();
+      assert.deepEqual([await ask("a"), await ask("b")], ["a111", "b222"]);
+      assert.deepEqual([count("shared") - before, process.env["WHO"]], [6, undefined]);
+    });
+    assert.deepEqual([count("./own.cjs"), process.listenerCount("SIGTERM")], [2, listeners]);
+  });
 }
 
 test("a mutex in a module's variable protects one instance, but not two", async (t) => {
@@ -213,27 +208,23 @@ test("a program that exits because another host has crashed with an unhandled re
   });
 });
 
-test(
-  "an ES entry file is the main module, and the modules that it imports are not",
-  { skip: !HAS_HOOKS },
-  async (t) => {
-    const checks = `[import.meta.main === true, import.meta.url === process.getBuiltinModule("url").pathToFileURL(process.argv[1]).href]`;
-    for (const file of ["main.mjs", "main.js"]) {
-      const main = project(t, {
-        [file]: `#!/usr/bin/env node
+test("an ES entry file is the main module, and the modules that it imports are not", async (t) => {
+  const checks = `[import.meta.main === true, import.meta.url === process.getBuiltinModule("url").pathToFileURL(process.argv[1]).href]`;
+  for (const file of ["main.mjs", "main.js"]) {
+    const main = project(t, {
+      [file]: `#!/usr/bin/env node
         import other from "./other.mjs";
         const answer = [${checks}, other].join();
         ${HTTP}.createServer((_, response) => response.end(answer)).listen(80) // The file ends in this comment.`,
-        "other.mjs": `export default ${checks};`,
-        "package.json": "{}",
-      });
-      await simulate(CALM, async ({ hosts }) => {
-        await hosts(2, main);
-        for (const name of ["host1", "host2"]) assert.equal(await ask(name), "true,true,false,false");
-      });
-    }
-  },
-);
+      "other.mjs": `export default ${checks};`,
+      "package.json": "{}",
+    });
+    await simulate(CALM, async ({ hosts }) => {
+      await hosts(2, main);
+      for (const name of ["host1", "host2"]) assert.equal(await ask(name), "true,true,false,false");
+    });
+  }
+});
 
 test("a server that never listens fails the test, even if its clients tolerate errors", async (t) => {
   const main = project(t, { "main.js": "" });
@@ -321,11 +312,8 @@ test("an entry file that cannot run says why", async (t) => {
     [project(t, { "main.js": "process.on('uncaughtException', () => {}); boom" }), /uncaughtException is ignored/],
     ["no-such.js", /there is no entry file/],
     [project(t, { "main.js": "throw new Error('boom')" }), /on the host "a".*\n.*boom/],
-    [
-      project(t, { "main.cjs": "require('./a.js')", "a.js": "export {}" }),
-      HAS_HOOKS ? /"type": "module"/ : /Upgrade Node/,
-    ],
-    [project(t, { "main.mjs": "await 1; throw new Error('boom')" }), HAS_HOOKS ? /boom[^]*\nRepeat it/ : /Node 22.15/],
+    [project(t, { "main.cjs": "require('./a.js')", "a.js": "export {}" }), /"type": "module"/],
+    [project(t, { "main.mjs": "await 1; throw new Error('boom')" }), /boom[^]*\nRepeat it/],
   ];
   for (const [main, reason] of cases)
     assert.match((await failureOf(CALM, ({ host }) => host("a", main).done)).message, reason);
@@ -361,7 +349,7 @@ for (const [file, header] of Object.entries({
   "main.cjs": 'const { env, argv, pid } = process, { hostname } = require("os"), saved = require("saved");',
   "main.mjs": 'import { env, argv, pid } from "process"; import { hostname } from "os"; import saved from "saved";',
 })) {
-  test(`${file} and its packages can save parts of process`, { skip: file === "main.mjs" && !HAS_HOOKS }, async (t) => {
+  test(`${file} and its packages can save parts of process`, async (t) => {
     const main = project(t, {
       [file]: `${header} process.argv.push(hostname());
         const answer = () => [env.WHO, saved.env.WHO, argv.slice(2), saved.argv[2], pid === process.pid].join();
@@ -378,7 +366,7 @@ for (const [file, header] of Object.entries({
   });
 }
 
-test("each start has its own copy of an ES module that it requires", { skip: !HAS_HOOKS }, async (t) => {
+test("each start has its own copy of an ES module that it requires", async (t) => {
   const main = project(t, {
     "main.cjs": `const own = require("./own.mjs");
       require("assert").ok(own.__esModule && own === require("./own.mjs"));

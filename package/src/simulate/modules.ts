@@ -8,13 +8,13 @@
  */
 
 import fs from "node:fs";
-import Module, { createRequire, isBuiltin } from "node:module";
+import Module, { createRequire, registerHooks, type ResolveHookSync, isBuiltin } from "node:module";
 import path from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { types } from "node:util";
 
 import { type AppProcess, currentProcess } from "./app-process.ts";
-import { type Hooks, inline, isEsModule, loadAsMain, registerHooks, requireThroughImport } from "./module-hooks.ts";
+import { inline, isEsModule, loadAsMain, requireThroughImport } from "./module-hooks.ts";
 import { mainGlobal, type Patches } from "./patches.ts";
 
 type Entries = readonly (readonly [file: string, module: NodeJS.Module | undefined])[];
@@ -27,9 +27,9 @@ const START = /[?&]start=\d+/g;
 const ON_LINKED = "quorate.onLinked";
 /**
  * NestJS's adapter for TypeORM keeps a static list of all entities. If it were shared, `autoLoadEntities` would give
- * each start the classes of all earlier starts. The adapter is an ES module, so only Node's hooks can load it anew.
+ * each start the classes of all earlier starts.
  */
-const ALWAYS_OWN = registerHooks === undefined ? [] : ["@nestjs/typeorm"];
+const ALWAYS_OWN = ["@nestjs/typeorm"];
 
 const copies = new WeakMap<AppProcess, OwnModules>();
 /**
@@ -70,8 +70,8 @@ export class OwnModules {
     copies.set(process, this);
     const { world, id } = process;
     const { file } = this;
-    if (registerHooks !== undefined) hooks ??= registerHooks({ resolve });
-    if (hooks === undefined || commonJs.has(file)) return void createRequire(file)(file);
+    hooks ??= registerHooks({ resolve });
+    if (commonJs.has(file)) return void createRequire(file)(file);
     // Virtual time must stand still while Node reads the files, but not during a top-level `await`. Node runs no module
     // until it has read them all, so a module that comes before the entry file can tell us when that is.
     const linked = new Promise<void>((done) => (this.onLinked = done));
@@ -121,7 +121,7 @@ export function patchModules(patches: Patches): void {
     activate(copy);
     const file = copy && resolvedFile(this, name);
     if (file === undefined || copy?.includes(file) !== true) return original.call(this, name);
-    if (hooks !== undefined && isEsModule(file)) {
+    if (isEsModule(file)) {
       const imported = requireThroughImport(file, currentProcess()!.id, (wrapper) => original.call(this, wrapper));
       if (imported !== undefined) return imported;
     }
@@ -132,9 +132,7 @@ export function patchModules(patches: Patches): void {
       if (name !== copy.file || (error as NodeJS.ErrnoException).code !== "ERR_REQUIRE_ASYNC_MODULE") throw error;
     }
     throw new TypeError(
-      hooks === undefined
-        ? `${name} is an ES module, which only Node 22.15 or newer can load anew. Upgrade Node, or start the host with a function that creates the application.`
-        : `${name} is an ES module, which require can load anew only from a .mjs file, or from a .js file with "type": "module" in its package.json. Otherwise, load it with import.`,
+      `${name} is an ES module, which require can load anew only from a .mjs file, or from a .js file with "type": "module" in its package.json. Otherwise, load it with import.`,
     );
   });
   patches.onRestore(() => {
@@ -164,9 +162,9 @@ export function withoutStarts(text: string): string {
   return text.replaceAll(START, "");
 }
 
-const resolve: NonNullable<Hooks["resolve"]> = (specifier, context, next) => {
+const resolve: ResolveHookSync = (specifier, context, next) => {
   const resolved = next(specifier, context);
-  if (![...context.conditions].includes("import")) return resolved;
+  if (!context.conditions.includes("import")) return resolved;
   const copy = currentCopy();
   if (copy !== undefined && resolved.url === "node:process" && context.parentURL?.match(START)) {
     // A built-in module exports one value to all importers, so `import { pid }` needs a module for this process.

@@ -15,7 +15,10 @@ import type { Log } from "@quorate/net/log";
 const hooks = (globalThis as { readonly process?: Partial<NodeJS.Process> }).process?.getBuiltinModule?.(
   "node:async_hooks",
 );
-/** The names of the symbols under which a resource keeps its context: up to Node 22, and from Node 24 on. */
+/**
+ * The names of the symbols under which a resource keeps its context. Node uses the first only with the option
+ * `--no-async-context-frame`.
+ */
 const CONTEXT_KEYS = new Set<unknown>(["kResourceStore", "context_frame"]);
 const empty = hooks && emptyResource();
 
@@ -53,7 +56,7 @@ export function withDetached<T extends object>(owner: T, methods: readonly strin
 
 /**
  * Ties a function to the context of the current caller, whoever calls it later. It works like `AsyncResource.bind`,
- * which is too slow to call for each query in Node 20.
+ * but is cheap enough to call for each query.
  */
 export function inCallerContext<Args extends unknown[], T>(callback: (...args: Args) => T): (...args: Args) => T {
   if (hooks === undefined) return callback;

@@ -283,7 +283,7 @@ test("values are not readable on the wire", async (t) => {
   const tap = createServer((from) => {
     const to = connect(port, "127.0.0.1");
     from
-      .on("data", (chunk) => seen.push(chunk))
+      .on("data", (chunk: Buffer) => seen.push(chunk))
       .pipe(to)
       .pipe(from);
     for (const socket of [from, to]) socket.on("error", () => [from.destroy(), to.destroy()]);

@@ -525,8 +525,7 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
    * @internal
    */
   delayClose(): () => void {
-    let finish: () => void;
-    const request = new Promise<void>((resolve) => (finish = resolve));
+    const { promise: request, resolve: finish } = Promise.withResolvers<void>();
     this.requests.add(request);
     return () => {
       this.requests.delete(request);

@@ -105,8 +105,8 @@ export class FramedConnection<Frame> {
     this.incomplete = options.incomplete ?? sharedIncomplete;
     connection.onDrain = () => this.close();
     const { socket } = connection;
-    socket.once("data", (first) => this.rejectTls(first));
-    socket.on("data", (chunk) => this.onData(chunk));
+    socket.once("data", (first: Buffer) => this.rejectTls(first));
+    socket.on("data", (chunk: Buffer) => this.onData(chunk));
     socket.once("close", () => this.onClose());
   }
 

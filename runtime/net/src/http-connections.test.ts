@@ -3,7 +3,6 @@ import { once } from "node:events";
 import http from "node:http";
 import net from "node:net";
 import { test } from "node:test";
-import { Worker } from "node:worker_threads";
 
 import { HttpConnections, type HttpHandler, type HttpOptions } from "./http-connections.ts";
 import { PeerWarnings } from "./peer-warnings.ts";
@@ -89,13 +88,4 @@ test("a port that is closing finishes its response, and tells the client not to 
   const socket = net.connect(address);
   socket.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
   assert.match((await socket.toArray()).join(""), /^Connection: close\r\n[^]*\r\nhello$/m);
-});
-
-test("a worker thread reads requests in JavaScript before Node 22, and natively since", async (t) => {
-  const worker = new Worker(new URL("./http-thread.fixture.js", import.meta.url));
-  t.after(() => worker.terminate());
-  const [port] = (await once(worker, "message")) as [number];
-  const response = await fetch(`http://127.0.0.1:${port}/`);
-  const isOld = Number.parseInt(process.versions.node, 10) < 22;
-  assert.equal(await response.text(), isOld ? "JavaScript" : "native");
 });

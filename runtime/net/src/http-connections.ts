@@ -3,9 +3,8 @@
  * requests, which `node:http` normally enforces only for servers that do their own listening.
  */
 
-import { createServer, IncomingMessage, type Server, type ServerResponse } from "node:http";
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { isMainThread } from "node:worker_threads";
 
 import type { PeerWarnings } from "./peer-warnings.ts";
 import type { Incoming } from "./port.ts";
@@ -31,11 +30,6 @@ const KEEP_ALIVE_MS = 10_000;
 const HEAD_BYTES = 16 << 10;
 /** Maximum number of pipelined requests that may wait on one connection. */
 const PIPELINED = 128;
-/**
- * In Node 20.20, the native socket reads of `node:http` can abort the process when a worker thread ends. Node 22 does
- * not have the bug. So worker threads on older versions read in JavaScript, which is slower but safe.
- */
-const AVOIDS_NATIVE_READS = !isMainThread && Number.parseInt(process.versions.node, 10) < 22;
 
 interface ClientError extends Error {
   readonly code: string;
@@ -48,20 +42,11 @@ const STATUSES: Readonly<Record<string, string>> = {
 };
 
 /**
- * Treats a request as a protocol upgrade only if it asks for WebSocket. Java's client and `curl --http2` offer an
- * upgrade to `h2c` on ordinary requests. `node:http` would otherwise send those to the upgrade listener instead of the
- * request handler.
+ * Only a request for WebSocket counts as a protocol upgrade. Java's client and `curl --http2` offer an upgrade to `h2c`
+ * on ordinary requests, which `node:http` would otherwise send to the upgrade listener instead of the request handler.
  */
-class Request extends IncomingMessage {
-  declare private offersUpgrade: boolean;
-
-  get upgrade(): boolean {
-    return this.offersUpgrade && /websocket/i.test(this.headers.upgrade ?? "");
-  }
-
-  set upgrade(isOffered: boolean) {
-    this.offersUpgrade = isOffered;
-  }
+function asksForWebSocket(request: IncomingMessage): boolean {
+  return /websocket/i.test(request.headers.upgrade ?? "");
 }
 
 export class HttpConnections {
@@ -84,7 +69,8 @@ export class HttpConnections {
       connectionsCheckingInterval: headMs / 5,
       maxHeaderSize: HEAD_BYTES,
     };
-    this.server = createServer({ ...limits, IncomingMessage: Request }, (request, response) => {
+    const shouldUpgradeCallback = (request: IncomingMessage) => onUpgrade !== undefined && asksForWebSocket(request);
+    this.server = createServer({ ...limits, shouldUpgradeCallback }, (request, response) => {
       this.open.get(request.socket)?.handshakeDone();
       this.latest.set(request.socket, response);
       if (this.isDraining) response.setHeader("Connection", "close");
@@ -129,8 +115,6 @@ export class HttpConnections {
     connection.onDrain = () => this.drain(socket);
     if (first !== undefined && first.length > 0) socket.unshift(first);
     this.server.emit("connection", socket);
-    // Adding a `data` listener, even briefly, makes `node:http` switch to reading the socket in JavaScript.
-    if (AVOIDS_NATIVE_READS) socket.on("data", ignore).off("data", ignore);
     socket.resume();
   }
 
@@ -177,5 +161,3 @@ export class HttpConnections {
     socket.destroy(error);
   }
 }
-
-function ignore(): void {}

@@ -36,7 +36,7 @@ export function keyStoreToPem(pfx: Buffer, passphrase: string): { key: string; c
     (a, b) => Number(b.checkPrivateKey(key)) - Number(a.checkPrivateKey(key)),
   );
   if (!chain[0]!.checkPrivateKey(key)) throw new Error("its key has no certificate");
-  return { key: key.export({ format: "pem", type: "pkcs8" }).toString(), cert: chain.join("") };
+  return { key: key.export({ format: "pem", type: "pkcs8" }), cert: chain.join("") };
 }
 
 /**

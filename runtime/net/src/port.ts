@@ -342,10 +342,9 @@ export function networkOf(address: string | undefined, isExact: boolean = false)
 function applyPartialTrust(server: TlsServer, { allowPartialTrustChain }: TlsOptions): void {
   if (allowPartialTrustChain !== true) return;
   const { context } = Reflect.get(server, "_sharedCreds") as {
-    readonly context: { readonly setAllowPartialTrustChain?: () => void };
+    readonly context: { readonly setAllowPartialTrustChain: () => void };
   };
-  // This method exists only in Node 22.9 and later.
-  context.setAllowPartialTrustChain?.();
+  context.setAllowPartialTrustChain();
 }
 
 function catchListeners(socket: Socket, fail: (error: unknown) => void): void {

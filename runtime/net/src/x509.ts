@@ -53,7 +53,7 @@ export function newKey(): KeyObject {
 }
 
 export function pemOf(key: KeyObject): string {
-  return key.export({ type: "pkcs8", format: "pem" }).toString();
+  return key.export({ type: "pkcs8", format: "pem" });
 }
 
 /** Creates an authority that is valid for ten years. */

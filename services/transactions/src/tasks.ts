@@ -69,12 +69,9 @@ export function perform<T>(task: Task<T>): Promise<T> {
   });
 }
 
-export type Deferred = Readonly<{ promise: Promise<void>; resolve: () => void; reject: (error: unknown) => void }>;
-
-/** Returns a promise with the functions that settle it. Its rejection need not be handled. */
-export function deferred(): Deferred {
-  let [resolve, reject]: [Deferred["resolve"]?, Deferred["reject"]?] = [];
-  const promise = new Promise<void>((...functions) => ([resolve, reject] = functions));
-  promise.catch(() => {});
-  return { promise, resolve: resolve!, reject: reject! };
+/** Like `Promise.withResolvers`, but the promise's rejection need not be handled. */
+export function deferred(): PromiseWithResolvers<void> {
+  const made = Promise.withResolvers<void>();
+  made.promise.catch(() => {});
+  return made;
 }

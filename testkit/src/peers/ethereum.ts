@@ -44,7 +44,7 @@ export class EthereumPeer extends Servers<"node"> {
     return peer.start([process.execPath, "node_modules/.bin/hardhat", "node", "--hostname", peer.host]);
   }
 
-  /** Starts the node of Hardhat 3, which needs Node 22, and resolves when it serves. */
+  /** Starts the node of Hardhat 3, and resolves when it serves. */
   static hardhat3(): Promise<EthereumPeer> {
     const peer = new EthereumPeer();
     fs.writeFileSync(path.join(peer.directory, "package.json"), '{ "type": "module" }');

@@ -168,7 +168,7 @@ async function watch(
 ): Promise<unknown> {
   const stream = await watchClient.watch();
   const responses = on(stream as never, "data");
-  const next = async (): Promise<IWatchResponse> => (await responses.next()).value[0];
+  const next = async (): Promise<IWatchResponse> => (await responses.next()).value![0];
   stream.on("error", () => {}).write({ create_request: create });
   const created = await next();
   if (created.canceled) {

@@ -20,7 +20,6 @@ import { WebsocketProvider } from "y-websocket";
 import * as Y from "yjs";
 
 import { codeOf, filesOf } from "../package/documented-code.ts";
-import { TYPESCRIPT_OPTIONS } from "../package/installed-package.ts";
 
 /** The guide's module from which the examples import `documents`, with a hook that admits only the token "secret". */
 const DOCUMENTS = filesOf("docs/guides/documents-server.md")
@@ -44,12 +43,7 @@ async function start(t: TestContext, code: string): Promise<string> {
     .replace("listen(3000)", `listen(3000, "${host}")`)
     .replace("port: 3000", `port: 3000, host: "${host}"`);
   fs.writeFileSync(path.join(directory, "server.ts"), `${local}\nconsole.log("listens");`);
-  const program = new Program(
-    process.execPath,
-    ["server.ts"],
-    { NODE_OPTIONS: TYPESCRIPT_OPTIONS },
-    { cwd: directory },
-  );
+  const program = new Program(process.execPath, ["server.ts"], {}, { cwd: directory });
   t.after(async () => {
     await program.killed();
     fs.rmSync(directory, { recursive: true });

@@ -18,7 +18,7 @@ import { until } from "@quorate/testkit/wait";
 import { Cluster } from "quorate/testing";
 
 import { exampleOf } from "./documented-code.ts";
-import { COMMAND_MS, InstalledPackage, ROOT, TYPESCRIPT_OPTIONS, WITH_TYPESCRIPT } from "./installed-package.ts";
+import { COMMAND_MS, InstalledPackage, ROOT } from "./installed-package.ts";
 
 interface Instance {
   readonly program: Program;
@@ -101,7 +101,7 @@ after(() => installed.remove());
 async function start(t: TestContext, page: string, variables: Record<string, string>): Promise<Instance> {
   const HOST = ownAddress();
   const file = installed.write(`${page}.ts`, exampleOf("A whole program", `docs/guides/${page}.md`));
-  const all = { ...variables, HOST, NODE_OPTIONS: TYPESCRIPT_OPTIONS, CLEANUP_CRON: "* * * * * *" };
+  const all = { ...variables, HOST, CLEANUP_CRON: "* * * * * *" };
   const program = new Program(process.execPath, ["--import=./operator.js", file], all, { cwd: installed.directory });
   atEnd(t, () => program.killed());
   await program.prints(/listening|registered|cleaned up/, COMMAND_MS);
@@ -140,7 +140,7 @@ for (const [backend, startBackend] of Object.entries(BACKENDS)) {
     const { address, failOver } = await startBackend(t);
     await failOver?.();
     installed.write("invoice.ts", exampleOf("A lock in a service").replace("connect()", `connect("${address}")`));
-    const { stdout, stderr } = await installed.shell(`${WITH_TYPESCRIPT} node invoice.ts`);
+    const { stdout, stderr } = await installed.shell("node invoice.ts");
     assert.equal(stdout, "invoice 1\n", stderr);
   });
 }

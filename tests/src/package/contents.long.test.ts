@@ -9,7 +9,7 @@ import { run } from "@quorate/testkit/programs";
 import { build } from "esbuild";
 
 import { codeOf, exampleOf } from "./documented-code.ts";
-import { COMMAND_MS, InstalledPackage, ROOT, WITH_TYPESCRIPT } from "./installed-package.ts";
+import { COMMAND_MS, InstalledPackage, ROOT } from "./installed-package.ts";
 
 const installed = new InstalledPackage();
 const PACKAGE = path.join(installed.directory, "node_modules/quorate");
@@ -34,7 +34,7 @@ test("the README's code runs on the README's cluster, and prints what its commen
   assert.ok(examples.length >= 3);
   for (const code of examples) {
     installed.write("example.ts", code);
-    const output = await installed.succeeds(`${WITH_TYPESCRIPT} QUORATE_ENDPOINTS=${etcd} node example.ts`);
+    const output = await installed.succeeds(`QUORATE_ENDPOINTS=${etcd} node example.ts`);
     const stated = Array.from(code.matchAll(/console\.log.*; \/\/ (.*\n)/g), ([, line]) => line);
     if (stated.length > 0) assert.equal(output, stated.join(""));
     else assert.match(output, /pass 1/);

@@ -15,7 +15,7 @@ import pg from "pg";
 
 import { addressOf } from "../transactions/sql.ts";
 import { exampleOf } from "./documented-code.ts";
-import { COMMAND_MS, InstalledPackage, ROOT, TYPESCRIPT_OPTIONS } from "./installed-package.ts";
+import { COMMAND_MS, InstalledPackage, ROOT } from "./installed-package.ts";
 
 const EXAMPLES = path.join(ROOT, "examples");
 /** The file that examples import to start a cluster. */
@@ -42,7 +42,7 @@ describe("an example works in an empty folder", { concurrency: 2 }, () => {
       const program = new Program(
         "sh",
         ["-c", `exec ${command}`],
-        { NODE_OPTIONS: TYPESCRIPT_OPTIONS, ...(needsDatabases && (await startDatabases(t))) },
+        { ...(needsDatabases && (await startDatabases(t))) },
         { cwd: folder },
       );
       atEnd(t, () => program.kill());
@@ -63,7 +63,7 @@ test("the whole program of the guide to transactions works in an empty folder", 
     await (place === "PostgreSQL" ? orders.query(text!) : stock.query(text!));
   }
   const folder = temporaryDirectory(t);
-  const variables = { ORDERS_URL, STOCK_URL, HOST: ownAddress(), NODE_OPTIONS: TYPESCRIPT_OPTIONS };
+  const variables = { ORDERS_URL, STOCK_URL, HOST: ownAddress() };
   const start = (file: string, code: string): Program => {
     fs.writeFileSync(path.join(folder, file), code);
     const program = new Program(process.execPath, [file], variables, { cwd: folder });

@@ -10,7 +10,7 @@ import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { Program } from "@quorate/testkit/programs";
 
 import { blockWith } from "./documented-code.ts";
-import { COMMAND_MS, TYPESCRIPT_OPTIONS } from "./installed-package.ts";
+import { COMMAND_MS } from "./installed-package.ts";
 import { linkImports } from "./run-block.ts";
 
 const CONVENTIONS = "docs/reference/conventions.md";
@@ -23,7 +23,7 @@ async function outputOf(t: TestContext, code: string): Promise<string> {
   const cwd = temporaryDirectory(t);
   linkImports(cwd, code);
   fs.writeFileSync(path.join(cwd, "main.mts"), `import assert from "node:assert/strict";\n${code}`);
-  const variables = { NODE_OPTIONS: TYPESCRIPT_OPTIONS, QUORATE_ENDPOINTS: "memory://guide" };
+  const variables = { QUORATE_ENDPOINTS: "memory://guide" };
   const program = new Program(process.execPath, ["main.mts"], variables, { cwd });
   atEnd(t, () => program.killed());
   assert.equal(await program.ended(COMMAND_MS), 0, program.stdout + program.stderr);

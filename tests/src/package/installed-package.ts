@@ -13,15 +13,6 @@ import { LocalRegistry } from "./local-registry.ts";
 export const ROOT: string = fileURLToPath(new URL("../../..", import.meta.url));
 /** Timeout of a command. It is long because a command may start several programs on a busy machine. */
 export const COMMAND_MS = 120_000;
-/**
- * The `NODE_OPTIONS` with which this Node runs `.ts` files. As the install page says, a Node that cannot strip types by
- * itself needs tsx.
- */
-export const TYPESCRIPT_OPTIONS: string = Reflect.get(process.features, "typescript")
-  ? ""
-  : `--import=${import.meta.resolve("tsx")}`;
-/** The beginning of a shell command that runs a `.ts` file. */
-export const WITH_TYPESCRIPT: string = `env NODE_OPTIONS=${TYPESCRIPT_OPTIONS}`;
 
 /** Writes a tarball of the current build into a directory, and returns its path. */
 export async function packInto(directory: string): Promise<string> {

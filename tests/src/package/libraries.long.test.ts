@@ -13,7 +13,7 @@ import { build, type BuildOptions } from "esbuild";
 
 import { blocksOf, ENTRY_POINTS, filesOf, guideExamples, LIBRARIES, withChecks } from "./documented-code.ts";
 import { STORE_A_DOCUMENT } from "./programs.ts";
-import { InstalledPackage, ROOT, WITH_TYPESCRIPT } from "./installed-package.ts";
+import { InstalledPackage, ROOT } from "./installed-package.ts";
 
 const installed = new InstalledPackage();
 before(() => installed.install());
@@ -56,7 +56,7 @@ test("the guide has an example that runs for each library", async () => {
     installed.write(file, code);
   }
   installed.write("guide.mjs", files.map((file) => `import "./${file}";`).join(""));
-  await installed.succeeds(`${WITH_TYPESCRIPT} node guide.mjs`);
+  await installed.succeeds("node guide.mjs");
 });
 
 test("each class and function of the libraries has an @example that runs", async () => {
@@ -81,14 +81,11 @@ test("each class and function of the libraries has an @example that runs", async
       });
   });
   installed.write("all.mjs", files.map((file) => `import ${JSON.stringify(file)};`).join(""));
-  // The example of `webSocketTransport` needs a global WebSocket, which Node 20 has only behind a flag.
-  const flag = "WebSocket" in globalThis ? "" : "--experimental-websocket";
-  await installed.succeeds(`node ${flag} all.mjs`);
+  await installed.succeeds("node all.mjs");
 });
 
 test("the tutorial's commands print what it shows", async () => {
   const guide = "docs/guides/writing-a-protocol.md";
-  fs.symlinkSync(path.join(ROOT, "node_modules/tsx"), path.join(installed.directory, "node_modules/tsx"));
   for (const [file, code] of filesOf(guide)) installed.write(file, code);
   const page = fs.readFileSync(path.join(ROOT, guide), "utf8");
   const sessions = [...page.matchAll(/^\$ (?:npx )?(.*)\n([^$`]*)/gm)];
@@ -96,7 +93,7 @@ test("the tutorial's commands print what it shows", async () => {
   for (const [, command, shown] of sessions) {
     // Unset NODE_TEST_CONTEXT, which would suppress the nested test runner's exit status.
     const { status, stdout, stderr } = await installed.shell(
-      `PATH="node_modules/.bin:$PATH" ${WITH_TYPESCRIPT} env -u NODE_TEST_CONTEXT ${command}`,
+      `PATH="node_modules/.bin:$PATH" env -u NODE_TEST_CONTEXT ${command}`,
     );
     assert.equal(status, /(protocol|strict)\.ts/.test(command!) ? 1 : 0, `${command}\n${stdout}${stderr}`);
     for (const part of shown!.split("…\n")) assert.ok(stdout.includes(part), `${command}\n${stdout}`);
@@ -213,7 +210,7 @@ test("with the guide's banner, a bundle that is an ES module can use the clients
     `import { Chubby } from "quorate/chubby";
     import { Mesh } from "quorate/mesh";
     ${STORE_A_DOCUMENT}
-    // From Node 22 on, the client would fall back on this class, and so hide that it cannot load ws.
+    // The client would fall back on this class, and so hide that it cannot load ws.
     delete globalThis.WebSocket;
     await storeDocument("http://" + process.argv[2]);
     const cell = new Chubby({ endpoints: [process.argv[2]] });

@@ -17,7 +17,7 @@ import pg from "pg";
 import { connect, type Quorate } from "quorate";
 
 import { exampleOf, filesOf } from "./documented-code.ts";
-import { InstalledPackage, ROOT, WITH_TYPESCRIPT } from "./installed-package.ts";
+import { InstalledPackage, ROOT } from "./installed-package.ts";
 
 const GUIDE = "docs/guides/distributed-lock.md";
 const REFERENCE = "docs/reference/lock-keys.md";
@@ -76,7 +76,7 @@ test("the guide's fencing token protects a table that already has rows", async (
   await db.query("CREATE TABLE reports (id int, body text); INSERT INTO reports VALUES (7, 'old text')");
   await db.query(exampleOf("Protect your writes with a fencing token", GUIDE));
   installed.write("report.ts", filesOf(GUIDE).get("report.ts")!);
-  const command = `${WITH_TYPESCRIPT} QUORATE_ENDPOINTS=${address} DATABASE_URL='${url.href}' node report.ts`;
+  const command = `QUORATE_ENDPOINTS=${address} DATABASE_URL='${url.href}' node report.ts`;
   await installed.succeeds(command);
   assert.deepEqual((await db.query("SELECT body FROM reports")).rows, [{ body: "new text" }]);
   await db.query("UPDATE reports SET token = token + 1000");

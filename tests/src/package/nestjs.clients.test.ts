@@ -14,7 +14,6 @@ import { connect } from "quorate";
 import { filesOf } from "./documented-code.ts";
 import { COMMAND_MS, InstalledPackage } from "./installed-package.ts";
 
-const NODE = peerFile("node-24", "env/bin/node");
 /**
  * Makes a run last until shortly after the client has begun to close. It reports the end of that run, and the first of
  * Nest's shutdown hooks, in which an application may end its database pool.
@@ -48,7 +47,7 @@ before(async () => {
   for (const [file, code] of filesOf("docs/guides/nestjs.md")) installed.write(file, code);
   installed.write("spy.mjs", SPY);
   await installed.succeeds("cp node_modules/quorate/examples/nestjs/tsconfig.json .");
-  await installed.succeeds(`${NODE} ${modules}/typescript/bin/tsc`);
+  await installed.succeeds(`node ${modules}/typescript/bin/tsc`);
 });
 after(() => installed.remove());
 
@@ -67,7 +66,7 @@ test("two instances get the client injected, share a lock and a job, and finish 
   const [, endpoint] = await node.prints(/n1 serves .*etcd ([\d.:]+)/, COMMAND_MS);
   const instances = [1, 2].map(() => {
     const variables = { PORT: "0", QUORATE_ENDPOINTS: endpoint };
-    const instance = new Program(NODE, ["--import", "./spy.mjs", "dist/main.js"], variables, {
+    const instance = new Program(process.execPath, ["--import", "./spy.mjs", "dist/main.js"], variables, {
       cwd: installed.directory,
     });
     atEnd(t, () => instance.killed());

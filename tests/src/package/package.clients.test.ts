@@ -15,7 +15,6 @@ import { ENTRY_POINTS, exampleOf, guideExamples } from "./documented-code.ts";
 import { COMMAND_MS, InstalledPackage } from "./installed-package.ts";
 import { STORE_A_DOCUMENT, TOUR } from "./programs.ts";
 
-const WITH_TSX = `env NODE_OPTIONS=--import=${import.meta.resolve("tsx")}`;
 const TOOLS = peerFile("tools", "node_modules");
 const GUIDE = [...guideExamples().keys()].map((file) => `import "./${file}";`).join("\n");
 
@@ -32,10 +31,7 @@ before(async () => {
 after(() => installed.remove());
 
 for (const [runtime, command] of [
-  ["Node 20", `${WITH_TSX} ${peerFile("node-20", "env/bin/node")}`],
-  ["Node 22", peerFile("node-22", "env/bin/node")],
-  ["Node 24", peerFile("node-24", "env/bin/node")],
-  ["Node 26", peerFile("node-26", "env/bin/node")],
+  ["Node", "node"],
   ["Bun", peerFile("bun", "node_modules/.bin/bun")],
   ["Deno", `${peerFile("deno", "node_modules/.bin/deno")} run --allow-all`],
 ]) {

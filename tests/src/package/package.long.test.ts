@@ -8,7 +8,7 @@ import { after, before, test } from "node:test";
 import { publint } from "publint";
 
 import { exampleOf } from "./documented-code.ts";
-import { COMMAND_MS, InstalledPackage, ROOT, WITH_TYPESCRIPT } from "./installed-package.ts";
+import { COMMAND_MS, InstalledPackage, ROOT } from "./installed-package.ts";
 
 const installed = new InstalledPackage();
 before(() => installed.install());
@@ -116,17 +116,17 @@ test("a lock protects a service, and a cluster runs in a test", async () => {
     }
     await cluster.close();`;
   installed.write("service.mjs", program);
-  const { status, stdout, stderr } = await installed.shell(`${WITH_TYPESCRIPT} node service.mjs`);
+  const { status, stdout, stderr } = await installed.shell("node service.mjs");
   assert.deepEqual([status, stdout], [0, "invoice 1\ninvoice 2\n"], stderr);
   installed.write("leader.test.ts", exampleOf("A cluster in a test", "docs/start/package.md"));
-  const tested = await installed.shell(`${WITH_TYPESCRIPT} node --test leader.test.ts`);
+  const tested = await installed.shell("node --test leader.test.ts");
   assert.equal(tested.status, 0, tested.stdout + tested.stderr);
 });
 
 test("replicated state survives a restart", async () => {
   const page = "docs/guides/replicated-state.md";
   installed.write("seats.ts", exampleOf("Replicate state inside your service", page));
-  const { stdout, stderr } = await installed.shell(`${WITH_TYPESCRIPT} sh -c "node seats.ts && node seats.ts"`);
+  const { stdout, stderr } = await installed.shell(`sh -c "node seats.ts && node seats.ts"`);
   assert.equal(stdout, "Ada\n".repeat(6), stderr);
 });
 

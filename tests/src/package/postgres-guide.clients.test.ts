@@ -16,7 +16,7 @@ import { schemaStatements } from "quorate/schema";
 import { Cluster } from "quorate/testing";
 
 import { blocksOf, blockWith, exampleOf, filesOf } from "./documented-code.ts";
-import { COMMAND_MS, InstalledPackage, WITH_TYPESCRIPT } from "./installed-package.ts";
+import { COMMAND_MS, InstalledPackage } from "./installed-package.ts";
 import { runBlock } from "./run-block.ts";
 
 const GUIDE = "docs/guides/postgres.md";
@@ -34,7 +34,7 @@ before(async () => {
 after(() => server.remove().then(() => installed.remove()));
 
 const node = (file: string, url: string, endpoints = url): string =>
-  `${WITH_TYPESCRIPT} DATABASE_URL=${url} QUORATE_ENDPOINTS=${endpoints} node ${file}`;
+  `DATABASE_URL=${url} QUORATE_ENDPOINTS=${endpoints} node ${file}`;
 
 for (const library of ["pg", "drizzle", "prisma"]) {
   test(`a transaction of ${library} commits only while its lock is held`, async () => {

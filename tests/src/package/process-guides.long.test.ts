@@ -11,7 +11,7 @@ import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { Program } from "@quorate/testkit/programs";
 
 import { exampleOf } from "./documented-code.ts";
-import { COMMAND_MS, ROOT, TYPESCRIPT_OPTIONS } from "./installed-package.ts";
+import { COMMAND_MS, ROOT } from "./installed-package.ts";
 
 const PROCESSES = "docs/guides/processes.md";
 
@@ -21,7 +21,7 @@ function save(t: TestContext, code: string): (name: string) => Program {
   fs.symlinkSync(path.join(ROOT, "node_modules"), path.join(cwd, "node_modules"));
   fs.writeFileSync(path.join(cwd, "member.mts"), code.replaceAll("127.0.0.1", ownAddress()));
   return (name) => {
-    const program = new Program(process.execPath, ["member.mts", name], { NODE_OPTIONS: TYPESCRIPT_OPTIONS }, { cwd });
+    const program = new Program(process.execPath, ["member.mts", name], {}, { cwd });
     atEnd(t, () => program.killed());
     return program;
   };

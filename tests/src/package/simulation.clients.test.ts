@@ -9,7 +9,7 @@ import { peerFile } from "@quorate/testkit/peers/installed";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
 
 import { blocksOf } from "./documented-code.ts";
-import { COMMAND_MS, InstalledPackage, ROOT, WITH_TYPESCRIPT } from "./installed-package.ts";
+import { COMMAND_MS, InstalledPackage, ROOT } from "./installed-package.ts";
 
 const TOOLS = peerFile("tools", "node_modules");
 
@@ -45,7 +45,7 @@ test("each test in the guide passes, or fails with the text that the guide shows
     assert.notEqual(file, "", `no file name in:\n${code}`);
     installed.write(file, code);
     if (!file.endsWith(".test.ts")) continue;
-    const command = `${WITH_TYPESCRIPT} node --test --test-reporter=spec ${file}`;
+    const command = `node --test --test-reporter=spec ${file}`;
     const { status, stdout } = await installed.shell(`${ENV} ${command}`);
     const shown = blocks[i + 1]?.language === "text" ? blocks[i + 1]!.code : undefined;
     assert.equal(status, shown === undefined ? 0 : 1, stdout);
@@ -61,51 +61,45 @@ test("each test in the guide passes, or fails with the text that the guide shows
   }
 });
 
-for (const [version, node] of [
-  ["Node 22", peerFile("node-22", "env/bin/node")],
-  ["Node 26", peerFile("node-26", "env/bin/node")],
-]) {
-  test(`popular packages and a service on Hono raise no false alarm on ${version}`, async () => {
-    await installed.succeeds(`${ENV} ${node} --test libraries/test/*.test.js`);
-  });
-  // The quick tests may run on a Node that is too old to load ES modules anew, and then skip those cases.
-  test(`each host has its own ES modules on ${version}`, async () => {
-    await installed.succeeds(`${ENV} ${node} --test ${path.join(ROOT, "package/dist/simulate/modules.test.js")}`);
-  });
-  test(`tsx compiles an entry file that is not in its cache on ${version}`, async () => {
-    // The test itself is JavaScript, so that tsx first starts its compiler's thread on a simulated host.
-    installed.write(
-      "tsx.cjs",
-      `require("quorate/testing").simulate({ seeds: 2 }, ({ hosts }) => hosts(2, process.argv[2]));`,
-    );
-    for (const file of ["entry.mts", "entry.cts"]) {
-      installed.write(file, `enum Uncached { version = "${version}" }`);
-      await installed.succeeds(`${ENV} ${node} --import=${import.meta.resolve("tsx")} tsx.cjs ${file}`);
-    }
-  });
-  test(`under tsx, an entry file is the main module and has its own ES modules on ${version}`, async () => {
-    installed.write(
-      "listens.cjs",
-      `require("quorate/testing").simulate({ seeds: 2 }, ({ hosts }) => hosts(2, process.argv[2], { listens: true }));`,
-    );
-    installed.write("own.mjs", "let count = 0; export const next = () => ++count;");
-    for (const [file, condition] of Object.entries({
-      "requires.cjs": 'require.main === module && require("./own.mjs").next() === 1',
-      "imports.mts":
-        'import.meta.main && import.meta.url === "file://" + process.argv[1] && (await import("./own.mjs")).next() === 1',
-    })) {
-      installed.write(
-        file,
-        `if (!(${condition})) throw new Error("the check failed"); process.getBuiltinModule("http").createServer().listen(80);`,
-      );
-      await installed.succeeds(`${ENV} ${node} --import=${import.meta.resolve("tsx")} listens.cjs ${file}`);
-    }
-  });
-  for (const subject of ["pg", "drizzle", "prisma", "knex", "sequelize", "nest", "the bug"]) {
-    test(`the shop's tests of ${subject} pass on ${version}`, async () => {
-      await installed.succeeds(`${ENV} ${node} --test --test-name-pattern="${subject}" services/test/shop.test.js`);
-    });
+test("popular packages and a service on Hono raise no false alarm", async () => {
+  await installed.succeeds(`${ENV} node --test libraries/test/*.test.js`);
+});
+
+test("tsx compiles an entry file that is not in its cache", async () => {
+  // The test itself is JavaScript, so that tsx first starts its compiler's thread on a simulated host.
+  installed.write(
+    "tsx.cjs",
+    `require("quorate/testing").simulate({ seeds: 2 }, ({ hosts }) => hosts(2, process.argv[2]));`,
+  );
+  for (const file of ["entry.mts", "entry.cts"]) {
+    installed.write(file, `enum Uncached { version = "${file}" }`);
+    await installed.succeeds(`${ENV} node --import=${import.meta.resolve("tsx")} tsx.cjs ${file}`);
   }
+});
+
+test("under tsx, an entry file is the main module and has its own ES modules", async () => {
+  installed.write(
+    "listens.cjs",
+    `require("quorate/testing").simulate({ seeds: 2 }, ({ hosts }) => hosts(2, process.argv[2], { listens: true }));`,
+  );
+  installed.write("own.mjs", "let count = 0; export const next = () => ++count;");
+  for (const [file, condition] of Object.entries({
+    "requires.cjs": 'require.main === module && require("./own.mjs").next() === 1',
+    "imports.mts":
+      'import.meta.main && import.meta.url === "file://" + process.argv[1] && (await import("./own.mjs")).next() === 1',
+  })) {
+    installed.write(
+      file,
+      `if (!(${condition})) throw new Error("the check failed"); process.getBuiltinModule("http").createServer().listen(80);`,
+    );
+    await installed.succeeds(`${ENV} node --import=${import.meta.resolve("tsx")} listens.cjs ${file}`);
+  }
+});
+
+for (const subject of ["pg", "drizzle", "prisma", "knex", "sequelize", "nest", "the bug"]) {
+  test(`the shop's tests of ${subject} pass`, async () => {
+    await installed.succeeds(`${ENV} node --test --test-name-pattern="${subject}" services/test/shop.test.js`);
+  });
 }
 
 test("a real PostgreSQL runs in lock step, and no database of a simulation is left", async () => {
@@ -211,10 +205,7 @@ const RUN_VITEST = `node ${TOOLS}/vitest/vitest.mjs run --testTimeout=${COMMAND_
 const RUN_JEST = `node ${TOOLS}/jest/bin/jest.js --testTimeout=${COMMAND_MS}`;
 
 for (const [runner, command, file, header] of [
-  ["Node 20", `${peerFile("node-20", "env/bin/node")} --test`, "node.test.mjs", NODE],
-  ["Node 22", `${peerFile("node-22", "env/bin/node")} --test`, "node.test.mjs", NODE],
-  ["Node 24", `${peerFile("node-24", "env/bin/node")} --test`, "node.test.mjs", NODE],
-  ["Node 26", `${peerFile("node-26", "env/bin/node")} --test`, "node.test.mjs", NODE],
+  ["node:test", "node --test", "node.test.mjs", NODE],
   ["Vitest", RUN_VITEST, "vitest.test.mjs", VITEST],
   ["Vitest with fake timers", RUN_VITEST, "vitest.test.mjs", `${VITEST} vi.useFakeTimers();`],
   ["Jest", RUN_JEST, "jest.test.cjs", JEST],

@@ -13,7 +13,7 @@ import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
 import { codeOf, filesOf } from "./documented-code.ts";
-import { InstalledPackage, ROOT, TYPESCRIPT_OPTIONS, WITH_TYPESCRIPT } from "./installed-package.ts";
+import { InstalledPackage, ROOT } from "./installed-package.ts";
 
 const GUIDE = "docs/guides/state-machine.md";
 const OPERATIONS = "docs/guides/state-machine-operations.md";
@@ -38,7 +38,7 @@ after(() => installed.remove());
 
 function launch(name: string, variables: Record<string, string> = {}): Program {
   const args = ["server.ts", name, String(portOf(name))];
-  const env = { HOST, NODE_OPTIONS: TYPESCRIPT_OPTIONS, ...variables };
+  const env = { HOST, ...variables };
   const program = new Program(process.execPath, args, env, { cwd: installed.directory });
   programs.set(name, program);
   return program;
@@ -221,7 +221,7 @@ test("existing data is recovered while a client retries and a founder is killed,
       WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 1000) INSERT INTO seats SELECT i, 'Eve' FROM n;
       CREATE TABLE photos AS SELECT randomblob(40000000)\`).close();`,
   );
-  await installed.succeeds(`${WITH_TYPESCRIPT} node existing.ts`);
+  await installed.succeeds("node existing.ts");
   fs.mkdirSync(inFolder("a"));
   fs.copyFileSync(inFolder("existing.sqlite"), inFolder("a/db.sqlite"));
   const onCopy = launch("a");
@@ -236,7 +236,7 @@ test("existing data is recovered while a client retries and a founder is killed,
       const answer = await send(name, route, args).catch(() => undefined);
       return answer?.status !== 503 && answer;
     });
-  await installed.succeeds(`${WITH_TYPESCRIPT} node import.ts`);
+  await installed.succeeds("node import.ts");
   await Promise.all(NAMES.map((name) => restore(name, { CLUSTER: "seats" })));
   for (const name of NAMES) assert.equal((await retry(name, "seats")).body.length, 1000);
   assert.equal((await send("a", "book", ["1A", "Ada"])).status, 200);
@@ -286,10 +286,7 @@ test("a snapshot has all rows, and is restored, while other connections are read
     await target.restore(await source.snapshot()).catch((error) => console.log(error.message));
     for (const reader of readers) reader.close();`,
   );
-  assert.equal(
-    await installed.succeeds(`${WITH_TYPESCRIPT} node readers.ts`),
-    "2 1A,2A\nanother program has locked target.sqlite\n",
-  );
+  assert.equal(await installed.succeeds("node readers.ts"), "2 1A,2A\nanother program has locked target.sqlite\n");
 });
 
 test("rows that are loaded after the machine has created its tables count as position 1", async () => {
@@ -302,7 +299,7 @@ test("rows that are loaded after the machine has created its tables count as pos
     machine.db.exec("INSERT INTO seats VALUES ('1A', 'Ada')");
     console.log(empty, machine.position());`,
   );
-  assert.equal(await installed.succeeds(`${WITH_TYPESCRIPT} node loaded.ts`), "0 1\n");
+  assert.equal(await installed.succeeds("node loaded.ts"), "0 1\n");
 });
 
 test("the digest still shows a difference after a later command has written the same row everywhere", async () => {
@@ -318,7 +315,7 @@ test("the digest still shows a difference after a later command has written the 
     });
     console.log([first === same, first === other].join());`,
   );
-  assert.equal(await installed.succeeds(`${WITH_TYPESCRIPT} node digests.ts`), "true,false\n");
+  assert.equal(await installed.succeeds("node digests.ts"), "true,false\n");
 });
 
 test("a new release's statement waits for the cluster's version, and works after an older snapshot", async () => {
@@ -336,7 +333,7 @@ test("a new release's statement waits for the cluster's version, and works after
     const feed = (version) => machine.apply({ name: "feed", args: ["soup"] }, 1, version);
     try { feed(1); } catch (error) { console.log(error instanceof Refusal, feed(machine.version)[0].meal); }`,
   );
-  assert.equal(await installed.succeeds(`${WITH_TYPESCRIPT} node release.ts`), "true soup\n");
+  assert.equal(await installed.succeeds("node release.ts"), "true soup\n");
 });
 
 test("the guide's typed machine runs", async () => {
@@ -344,5 +341,5 @@ test("the guide's typed machine runs", async () => {
     "account.ts",
     codeOf(GUIDE).find((code) => code.includes("class Account"))!,
   );
-  await installed.succeeds(`${WITH_TYPESCRIPT} node account.ts`);
+  await installed.succeeds("node account.ts");
 });

@@ -21,7 +21,7 @@ import { type Browser, type BrowserContext, chromium, type Page } from "playwrig
 import { WebSocketServer } from "ws";
 
 import { exampleOf, filesOf } from "./documented-code.ts";
-import { InstalledPackage, ROOT, TYPESCRIPT_OPTIONS } from "./installed-package.ts";
+import { InstalledPackage, ROOT } from "./installed-package.ts";
 
 const GUIDE = "docs/guides/browser-tabs.md";
 const NAMES = ["a", "b", "c"];
@@ -266,7 +266,7 @@ function has(page: Page, items: number): Promise<boolean> {
 test("the CRDT guide's devices converge through its server, and keep their edits and actors across restarts", async (t) => {
   const cwd = installed.directory;
   const startServer = async (SAVE_MS: string): Promise<Program> => {
-    const variables = { HOST: host, SAVE_MS, NODE_OPTIONS: TYPESCRIPT_OPTIONS };
+    const variables = { HOST: host, SAVE_MS };
     const program = new Program(process.execPath, ["sync-server.ts"], variables, { cwd });
     t.after(() => program.killed());
     await program.prints(/listening/);
@@ -534,7 +534,7 @@ test("a stored replica loses no saved edit while its tabs crash, close and hang,
 test("the CRDT guide's server sends heartbeats, which keep an idle device connected", async (t) => {
   const code = filesOf("docs/guides/crdts.md").get("sync-server.ts")!;
   const file = installed.write("hurried-server.ts", code.replace("15_000", "50"));
-  const variables = { HOST: host, DATA_FILE: "idle.bin", NODE_OPTIONS: TYPESCRIPT_OPTIONS };
+  const variables = { HOST: host, DATA_FILE: "idle.bin" };
   const program = new Program(process.execPath, [file], variables, { cwd: installed.directory });
   t.after(() => program.killed());
   await program.prints(/listening/);

@@ -15,7 +15,7 @@ import { until } from "@quorate/testkit/wait";
 import { Cluster } from "quorate/testing";
 
 import { blocksOf } from "./documented-code.ts";
-import { COMMAND_MS, InstalledPackage, WITH_TYPESCRIPT } from "./installed-package.ts";
+import { COMMAND_MS, InstalledPackage } from "./installed-package.ts";
 
 const MESH_PAGES = ["docs/guides/presence.md", "docs/guides/publish-subscribe.md", "docs/guides/rate-limiting.md"];
 const CLIENT_PAGES = [
@@ -71,7 +71,7 @@ for (const page of [...CLIENT_PAGES, ...MESH_PAGES]) {
       t.after(() => cluster.close());
       installed.write("example.ts", programOf(page, code, output !== undefined));
       const endpoints = cluster.endpoints.join(",");
-      const program = installed.start(`${WITH_TYPESCRIPT} MESH_PORT=0 QUORATE_ENDPOINTS=${endpoints} node example.ts`);
+      const program = installed.start(`MESH_PORT=0 QUORATE_ENDPOINTS=${endpoints} node example.ts`);
       t.after(() => program.killed());
       if (output === undefined) {
         assert.equal(await program.ended(COMMAND_MS), 0, program.stdout + program.stderr);

@@ -71,7 +71,7 @@ test("fake timers work in node:test", async () => {
       for (let n = 0; n < 1000; n++) await q.lock("a", (lock) => lock.put("a", "1"));
     });`,
   );
-  for (const peer of ["node-20", "node-26"]) await installed.succeeds(`${peerFile(peer, "env/bin/node")} native.js`);
+  await installed.succeeds("node native.js");
 });
 
 test("Sinon's fake timers, which also replace performance.now in node:perf_hooks, cost no holder its lock", async () => {

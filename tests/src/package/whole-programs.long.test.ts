@@ -24,7 +24,7 @@ import { Cluster } from "quorate/testing";
 import { io } from "socket.io-client";
 
 import { codeOf, filesOf } from "./documented-code.ts";
-import { COMMAND_MS, InstalledPackage, ROOT, TYPESCRIPT_OPTIONS } from "./installed-package.ts";
+import { COMMAND_MS, InstalledPackage, ROOT } from "./installed-package.ts";
 
 const installed = new InstalledPackage();
 let cluster: Cluster;
@@ -49,12 +49,7 @@ class Instance extends Program {
 
   constructor(t: TestContext, code: string, variables: Variables) {
     const { HOST = ownAddress() } = variables;
-    const all = {
-      NODE_OPTIONS: TYPESCRIPT_OPTIONS,
-      QUORATE_ENDPOINTS: cluster.endpoints.join(","),
-      ...variables,
-      HOST,
-    };
+    const all = { QUORATE_ENDPOINTS: cluster.endpoints.join(","), ...variables, HOST };
     super(process.execPath, [installed.write(`${HOST}.ts`, code)], all, { cwd: installed.directory });
     this.url = `http://${HOST}:3000`;
     atEnd(t, () => this.killed());

@@ -67,11 +67,12 @@ function temporary(t: TestContext): string {
   return directory;
 }
 
-test("the tests run on the oldest Node that the package accepts, and on each newer one with long-term support", () => {
+test("the package requires the Node of our image, and every workflow uses it", () => {
   const { engines } = JSON.parse(read("package/package.json")) as { readonly engines: { readonly node: string } };
-  const versions = [engines.node.replace(">=", "")];
-  for (let major = Number.parseInt(versions[0]!) + 2; major <= NEWEST_NODE; major += 2) versions.push(`${major}`);
-  assert.deepEqual(JSON.parse(/^ +node: (\[.*\])$/m.exec(read(".github/workflows/test.yml"))![1]!), versions);
+  assert.equal(engines.node, `>=${NEWEST_NODE}`);
+  const workflows = FILES.map(read).join("");
+  const used = workflows.matchAll(/(?:node-version: "?|image: node:)(\d+)/g).map(([, major]) => Number(major));
+  assert.deepEqual(new Set(used), new Set([NEWEST_NODE]));
 });
 
 test("a release needs a tag with the package's version, and publishes with the workflow's identity alone", async (t) => {
@@ -96,7 +97,6 @@ test("a release needs a tag with the package's version, and publishes with the w
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const step = (name: string, tag: string): Promise<Ran> => {
     const variables = {
-      PATH: `${peerFile(`node-${NEWEST_NODE}`, "env/bin")}:${process.env["PATH"]}`,
       GITHUB_ACTIONS: "true",
       GITHUB_REF_NAME: tag,
       ACTIONS_ID_TOKEN_REQUEST_URL: `${url}/identity`,

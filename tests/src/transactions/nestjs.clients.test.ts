@@ -27,7 +27,7 @@ const programs: Program[] = [];
 const instances: Program[] = [];
 
 function node(file: string, variables: Variables = {}): Program {
-  const program = new Program(peerFile("node-24", "env/bin/node"), [file], variables, { cwd: installed.directory });
+  const program = new Program(process.execPath, [file], variables, { cwd: installed.directory });
   programs.push(program);
   return program;
 }

@@ -17,11 +17,10 @@ export class OrmProject {
     symlinkSync(peerFile("orms", "node_modules"), path.join(this.directory, "node_modules"));
   }
 
-  /** Starts a program on a Node version that all ORMs support. Its imports of `quorate` resolve to this clone. */
+  /** Starts a program. Its imports of `quorate` resolve to this clone. */
   start(args: readonly string[], variables: Variables = {}): Program {
-    const node = peerFile("node-24", "env/bin/node");
     const all = { ...variables, QUORATE_CLONE: CLONE.href, NODE_COMPILE_CACHE: "compiled" };
-    return new Program(node, ["--import=./resolve.js", ...args], all, { cwd: this.directory });
+    return new Program(process.execPath, ["--import=./resolve.js", ...args], all, { cwd: this.directory });
   }
 
   remove(): void {

@@ -29,8 +29,7 @@ export async function agent(flags: AgentFlags, terminal: Terminal): Promise<Exit
   const settings = agentSettings(flags, process.env);
   const plan = agentPlan(settings);
   for (const warning of plan.warnings) say(terminal, `Warning: ${warning}`);
-  let end: (end: End) => void = () => {};
-  const ended = new Promise<End>((resolve) => (end = resolve));
+  const { promise: ended, resolve: end } = Promise.withResolvers<End>();
   const service = new SerfService({
     ...plan,
     onStopped: (reason) => end({ isExpected: reason === undefined, reason: reason?.message ?? "" }),

@@ -1,15 +1,14 @@
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
-import { fileURLToPath } from "node:url";
 
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { storedJson } from "@quorate/testkit/stored-files";
 
 import { main } from "../main.ts";
 import { painter } from "../terminal/terminal.ts";
+import { loadModule } from "./modules.ts";
 
 /** Runs a command within this process, and returns its status with everything that it printed. */
 async function ask(...argv: string[]): Promise<{ status: number; text: string }> {
@@ -109,12 +108,8 @@ test("a mistake in a module is an error that names it, and never a pass", async 
   }
 });
 
-test("a module in TypeScript is loaded by its project's tsx if Node cannot do that itself", (t) => {
+test("a module may be in TypeScript", async (t) => {
   const file = path.join(temporaryDirectory(t), "counter.mts");
   writeFileSync(file, `${readFileSync(moduleWith(t, ONE_COUNTER), "utf8")} type Count = number;`);
-  const packages = fileURLToPath(new URL("../../../../node_modules", import.meta.url));
-  const program = `await (await import("${new URL("modules.js", import.meta.url).href}")).loadModule(process.argv[1]);`;
-  // This needs a process of its own, because tsx would go on to load the modules of all later tests.
-  const env = { ...process.env, NODE_PATH: packages };
-  execFileSync(process.execPath, ["--input-type=module", "--eval", program, file], { env });
+  await assert.doesNotReject(loadModule(file));
 });

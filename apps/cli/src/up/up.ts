@@ -66,8 +66,7 @@ const PARENT_CHECK_MS = 200;
 export async function up(flags: UpFlags, terminal: Terminal): Promise<ExitStatus> {
   const { dataDir, authority, plans } = await plan(flags);
   const print = flags.json === true ? jsonPrinter(terminal) : textPrinter(terminal, { dataDir, authority });
-  let end: (failure: ServerError | undefined) => void = () => {};
-  const ended = new Promise<ServerError | undefined>((resolve) => (end = resolve));
+  const { promise: ended, resolve: end } = Promise.withResolvers<ServerError | undefined>();
   const supervisor = new Supervisor({
     plans,
     restart: flags.restart,

@@ -55,7 +55,7 @@ function frame(type: number, flags: number, id: number, ...parts: readonly Uint8
 function answerWith(t: TestContext, ...frames: readonly Buffer[]) {
   const server = net.createServer((socket) => {
     socket.on("error", () => {}).write(frame(frameType.settings, 0, 0));
-    socket.on("data", (chunk) => chunk.includes(METHOD.path) && socket.write(Buffer.concat(frames)));
+    socket.on("data", (chunk: Buffer) => chunk.includes(METHOD.path) && socket.write(Buffer.concat(frames)));
   });
   return connectTo(t, server);
 }
@@ -151,7 +151,7 @@ test("whatever frames a server sends, the client throws nothing, and its call en
     const server = net.createServer((socket) => {
       server.close();
       socket.on("error", () => {}).write(frame(frameType.settings, 0, 0));
-      socket.on("data", (chunk) => chunk.includes(METHOD.path) && socket.end(bytes));
+      socket.on("data", (chunk: Buffer) => chunk.includes(METHOD.path) && socket.end(bytes));
     });
     const { call } = await connectTo(t, server);
     assert.notEqual((await call()).code, Status.deadlineExceeded);
@@ -216,7 +216,7 @@ test("the client sends no more than the connection's window allows", async (t) =
   const server = net.createServer((socket) => {
     // Each stream may have 16 MiB, but the connection keeps its 65,535 bytes.
     socket.on("error", () => {}).write(frame(frameType.settings, 0, 0, Buffer.of(0, 4, 1, 0, 0, 0)));
-    socket.on("data", (chunk) => {
+    socket.on("data", (chunk: Buffer) => {
       if (received.push(chunk) && chunk.includes(METHOD.path))
         socket.write(frame(frameType.ping, 0, 0, Buffer.from("all sent")));
     });

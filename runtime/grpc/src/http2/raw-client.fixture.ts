@@ -66,7 +66,7 @@ export class RawClient {
   constructor(port: number) {
     this.socket = connect(port, "127.0.0.1");
     this.socket.setNoDelay(true);
-    this.socket.on("data", (chunk) => this.onChunk(chunk));
+    this.socket.on("data", (chunk: Buffer) => this.onChunk(chunk));
     this.socket.on("error", () => {});
     this.closed = new Promise((resolve) => {
       this.socket.on("close", () => {

@@ -26,7 +26,7 @@ export type WebSocketLike = {
 export interface WebSocketOptions {
   /** The URL of the relay for members that have no address of their own, such as `wss://example.com/relay?token=…`. */
   readonly url?: string | undefined;
-  /** Opens a connection. Pass it to add headers or certificates, and on Node 20, which has no `WebSocket` built in. */
+  /** Opens a connection. Pass it to add headers or certificates. */
   readonly connect?: ((url: string) => WebSocketLike) | undefined;
 }
 
@@ -50,7 +50,8 @@ const PROBE_MS = 10_000;
  */
 export function webSocketTransport(options: string | WebSocketOptions = {}): Transport {
   if (typeof options !== "string") checkOptionNames(options, { url: true, connect: true });
-  const { url: shared, connect = builtIn() } = typeof options === "string" ? { url: options } : options;
+  const { url: shared, connect = (url: string) => new WebSocket(url) } =
+    typeof options === "string" ? { url: options } : options;
   if (typeof connect !== "function") throw new TypeError("connect must be a function that returns a WebSocket");
   const connections = new Map<string, RelayConnection>();
   let urls = new Map<string, string>();
@@ -84,13 +85,6 @@ export function webSocketTransport(options: string | WebSocketOptions = {}): Tra
     send: (to, message) => connections.get(urls.get(to) ?? shared ?? "")?.send(to, message),
     close: () => retain(new Set()),
   };
-}
-
-function builtIn(): (url: string) => WebSocketLike {
-  if (typeof WebSocket === "function") return (url) => new WebSocket(url);
-  throw new TypeError(
-    'this runtime has no WebSocket: install the "ws" package, and pass { url, connect: (url) => new WebSocket(url) }',
-  );
 }
 
 /** A member's connection to one relay. It reconnects whenever the socket closes. */

@@ -15,10 +15,10 @@ import { type EtcdStore } from "../state/store.ts";
 import { type Calls } from "./calls.ts";
 
 /**
- * Maximum number of leases. A `Map` holds at most 2^24 entries, and only half as many in Node 24. We stay below that to
- * leave room for commands in flight.
+ * Maximum number of leases. A `Map` has 2^24 slots, of which deleted entries can take up half. We stay below the other
+ * half to leave room for commands in flight.
  */
-const MAX_LEASES = (Number.parseInt(process.versions.node, 10) < 24 ? 2 ** 24 : 2 ** 23) - 2 ** 19;
+const MAX_LEASES = 2 ** 23 - 2 ** 19;
 
 /** History is discarded early once the store has filled this share of a quota. The alerts begin at 80 %. */
 const NEAR_FULL = 3 / 4;

@@ -31,7 +31,7 @@ async function webSocket(path: string, options: ClientOptions = {}, protocols: s
   await once(socket, "open");
   const ask = async (message?: string): Promise<string> => {
     if (message !== undefined) socket.send(message);
-    return String((await messages.next()).value[0]);
+    return String((await messages.next()).value![0]);
   };
   return { socket, ask, closed };
 }

@@ -1,5 +1,3 @@
-import { existsSync, openSync, readSync } from "node:fs";
-
 /** Thrown when an execution exceeds its time limit. */
 export class ExecutionTimeout extends Error {
   override readonly name = "ExecutionTimeout";
@@ -10,8 +8,14 @@ export class ExecutionTimeout extends Error {
  * paused.
  */
 export class Stopwatch {
-  /** Returns the processor time that this thread has used, in milliseconds. */
-  static cpuMs: () => number = threadClock() ?? processClock();
+  /**
+   * Returns the processor time that this thread has used, in milliseconds. The whole process's time is much higher
+   * after a start, while V8's other threads compile the code.
+   */
+  static cpuMs = (): number => {
+    const { user, system } = process.threadCpuUsage();
+    return (user + system) / 1000;
+  };
   limitMs: number = Infinity;
   private startMs = Stopwatch.cpuMs();
 
@@ -34,31 +38,4 @@ export class Stopwatch {
     const spentMs = this.read();
     return waiting.finally(() => this.set(spentMs));
   }
-}
-
-/**
- * Returns Linux's clock for this thread's processor time, for which Node 20 has no function. The whole process's time
- * is much higher after a start, while V8's other threads compile the code.
- */
-function threadClock(): (() => number) | undefined {
-  const path = "/proc/thread-self/schedstat";
-  if (!existsSync(path)) return undefined;
-  const [file, text] = [openSync(path, "r"), Buffer.alloc(24)];
-  // The file begins with the time in nanoseconds, which stays 0 if the kernel keeps no such statistics.
-  const read = () => Number.parseInt(text.toString("latin1", 0, readSync(file, text, { position: 0 })), 10) / 1e6;
-  return read() > 0 ? read : undefined;
-}
-
-/**
- * Returns a clock of the whole process's time. Other threads inflate that, so each interval is capped by the wall
- * clock.
- */
-export function processClock(): () => number {
-  let last = { wallMs: 0, cpuMs: 0, totalMs: 0 };
-  return () => {
-    const { user, system } = process.cpuUsage();
-    const [wallMs, cpuMs] = [performance.now(), (user + system) / 1000];
-    last = { wallMs, cpuMs, totalMs: last.totalMs + Math.min(wallMs - last.wallMs, cpuMs - last.cpuMs) };
-    return last.totalMs;
-  };
 }

@@ -178,8 +178,7 @@ export class RpcServer {
       if (isLeaving()) return;
       running++;
       if (running >= IN_FLIGHT) connection.pause();
-      let onAnswered = (): void => {};
-      const answered = new Promise<void>((resolve) => (onAnswered = resolve));
+      const { promise: answered, resolve: onAnswered } = Promise.withResolvers<void>();
       const response = await dispatcher.answer(request, { address, signal, methods: subscriptions.methods(answered) });
       running--;
       if (connection.isPaused) connection.resume();

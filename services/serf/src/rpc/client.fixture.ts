@@ -17,7 +17,7 @@ export class RpcClient {
 
   private constructor(socket: net.Socket) {
     this.socket = socket;
-    socket.on("data", (piece) => this.onData(piece));
+    socket.on("data", (piece: Buffer) => this.onData(piece));
     socket.on("error", () => {});
     socket.on("close", () => {
       this.ended = true;

@@ -15,7 +15,7 @@ import type { Link } from "../participants/link.ts";
 import type { OpenParticipant } from "../participants/open.ts";
 import { type Branch, type BranchLimits, ParticipantError } from "../participants/participant.ts";
 import { isLockRefusal, isTemporary, Yielded } from "../participants/temporary.ts";
-import { type Deferred, deferred } from "../tasks.ts";
+import { deferred } from "../tasks.ts";
 import { ended, HOOK_ADVICE, type Waiting } from "./aborted.ts";
 import type { Contender } from "./contender.ts";
 import type { DeadlockDetector } from "./deadlocks.ts";
@@ -134,7 +134,7 @@ export class Transaction<T = unknown> {
   /** The transaction's branches by participant name. */
   readonly branches: Map<string, Promise<Branch>> = new Map();
   /** Resolves when all databases have committed, which answers the ORMs' `COMMIT`. */
-  readonly decided: Deferred = deferred();
+  readonly decided: PromiseWithResolvers<void> = deferred();
   /** Whether no attempt may follow this one, because it has called a function that must not be repeated. */
   isLast = false;
   /** Whether all further work is refused. */

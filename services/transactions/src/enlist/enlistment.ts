@@ -14,7 +14,7 @@ import type { Waits } from "../client/waits.ts";
 import type { Database, DatabaseBranch } from "../participants/database-branch.ts";
 import { type Callback, Link } from "../participants/link.ts";
 import { type BranchLimits, ParticipantError } from "../participants/participant.ts";
-import { type Deferred, deferred } from "../tasks.ts";
+import { deferred } from "../tasks.ts";
 import { ConnectionWrapper, type Route, type WrapperOwner } from "./connection-wrapper.ts";
 import type { Adapter } from "./orm.ts";
 import { scopes, type WrappedPool } from "./pools.ts";
@@ -49,7 +49,7 @@ export class Enlistment implements WrapperOwner {
   /** Resolves when the ORM's transaction function has returned, after its hooks. */
   ended: Promise<void> | undefined;
   /** Resolves when the ORM's transaction function may return, which lets the ORM commit. */
-  readonly worked: Deferred = deferred();
+  readonly worked: PromiseWithResolvers<void> = deferred();
   state: "opening" | "active" | "voted" | "rolledBack" = "opening";
   /**
    * Whether the pool has lent a connection on which the branch has not begun. It stays true if that connection is dead.

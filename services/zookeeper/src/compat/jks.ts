@@ -74,7 +74,7 @@ function unseal(sealed: Buffer, secret: Buffer): string {
     throw new Error("its key has another password");
   }
   const parsed = createPrivateKey({ key, format: "der", type: "pkcs8" });
-  return parsed.export({ format: "pem", type: "pkcs8" }).toString();
+  return parsed.export({ format: "pem", type: "pkcs8" });
 }
 
 function sha1(...parts: readonly Buffer[]): Buffer {

@@ -82,7 +82,7 @@ export class RawClient {
         resolve();
       });
     });
-    this.socket.on("data", (chunk) => this.onData(chunk));
+    this.socket.on("data", (chunk: Buffer) => this.onData(chunk));
     t.after(() => this.socket.destroy());
   }
 

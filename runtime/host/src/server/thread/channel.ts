@@ -5,7 +5,7 @@
  */
 
 import { asError } from "@quorate/kernel";
-import type { MessagePort } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 
 type Methods<T> = { readonly [Name in keyof T]: (...parameters: never[]) => unknown };
 
@@ -40,7 +40,7 @@ export interface PlainError {
 const ERROR_FIELDS = ["name", "message", "stack", "code", "data", "isPermanent", "address", "inUse"];
 
 export interface ChannelOptions {
-  readonly port: Pick<MessagePort, "postMessage"> & {
+  readonly port: Pick<Worker, "postMessage"> & {
     on(event: "message", listener: (messages: readonly Message[]) => void): unknown;
   };
   /** The error classes to preserve between the threads. Both threads must pass the same list. */

@@ -150,7 +150,7 @@ export class ThreadProcesses {
       },
       checkpoint: (id, sequence) => {
         const completed = (): void => this.remote.tell("checkpointed", id, sequence);
-        if (processes.has(id)) log.checkpoint(id, { ...this.records(sequence), completed });
+        if (processes.has(id)) log.checkpoint(id, Object.assign(this.records(sequence), { completed }));
       },
       send: (id, to, message, kind) => {
         if (kind === "heartbeat") processes.get(id)?.heartbeats.set(to, message);

@@ -23,7 +23,7 @@ export interface PeerPort {
 export function dispatch(incoming: Incoming, onMember: (incoming: Incoming) => void, onHttp: PeerPort["onHttp"]): void {
   if (onHttp === undefined) return onMember(incoming);
   const { socket } = incoming;
-  socket.once("data", (first) => {
+  socket.once("data", (first: Buffer) => {
     socket.pause();
     if (first[0] !== 0) return onHttp(incoming, first);
     socket.unshift(first);

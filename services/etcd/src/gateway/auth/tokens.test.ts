@@ -27,7 +27,7 @@ const p256 = generateKeyPairSync("ec", { namedCurve: "P-256" });
 const ed25519 = generateKeyPairSync("ed25519");
 
 function pem(key: KeyObject): string {
-  return key.export({ format: "pem", type: key.type === "public" ? "spki" : "pkcs8" }).toString();
+  return key.export({ format: "pem", type: key.type === "public" ? "spki" : "pkcs8" });
 }
 
 test("a simple token expires when it is not used, and only then", (t) => {
