@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import {
   bool,
@@ -70,8 +70,8 @@ const shapes: fc.Arbitrary<Shape> = fc.oneof(
   }),
 );
 
-test("encoded values are decoded to themselves", () => {
-  fc.assert(
+test("encoded values are decoded to themselves", async () => {
+  await fc.assert(
     fc.property(shapes, (value) => {
       assert.deepEqual(decode(shape, encode(shape, value)), value);
     }),
@@ -97,8 +97,8 @@ test("invalid bytes are rejected", () => {
   }
 });
 
-test("arbitrary bytes are decoded to a value that can be encoded, or rejected as malformed", () => {
-  fc.assert(
+test("arbitrary bytes are decoded to a value that can be encoded, or rejected as malformed", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (input) => {
       try {
         encode(shape, decode(shape, input));
@@ -110,8 +110,8 @@ test("arbitrary bytes are decoded to a value that can be encoded, or rejected as
   );
 });
 
-test("text has the same UTF-8 encoding as in the host", () => {
-  fc.assert(
+test("text has the same UTF-8 encoding as in the host", async () => {
+  await fc.assert(
     fc.property(fc.oneof(fc.string(), anyText), (value) => {
       assert.deepEqual(utf8(value), new TextEncoder().encode(value));
     }),

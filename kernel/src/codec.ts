@@ -356,7 +356,7 @@ export type Fields<T> = { readonly [K in keyof T]-?: Codec<T[K]> };
  */
 export function struct<T extends object>(fields: Fields<T>): Codec<T> {
   const keys = Object.keys(fields);
-  const codecs = Object.values(fields) as Codec<unknown>[];
+  const codecs = Object.values<Codec<unknown>>(fields);
   return {
     write(writer, value) {
       // The mapped type above guarantees that `keys` are exactly the keys of T.
@@ -391,7 +391,7 @@ export function union<T extends { readonly type: string }>(members: {
   for (const type in members) {
     const [tag, fields] = members[type as T["type"]];
     const keys = Object.keys(fields);
-    const codecs = Object.values(fields) as Codec<unknown>[];
+    const codecs = Object.values<Codec<unknown>>(fields);
     const member: Member = { tag, type, keys, codecs };
     if (byTag[tag] !== undefined) throw new InvariantViolation(`tag ${tag} is used twice`);
     byTag[tag] = member;

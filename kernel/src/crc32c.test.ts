@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { crc32c } from "./crc32c.ts";
 
@@ -16,8 +16,8 @@ test("the check values of RFC 3720 and the CRC catalogue are correct", () => {
   assert.equal(crc32c(Uint8Array.from({ length: 32 }, (_, i) => i)), 0x46dd794e);
 });
 
-test("the checksum of a text in parts equals that of the whole text", () => {
-  fc.assert(
+test("the checksum of a text in parts equals that of the whole text", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300, size: "max" }), fc.nat(300), (bytes, cut) => {
       const at = Math.min(cut, bytes.length);
       assert.equal(crc32c(bytes, at, bytes.length, crc32c(bytes, 0, at)), crc32c(bytes));

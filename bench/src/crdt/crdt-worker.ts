@@ -242,11 +242,7 @@ function measure(job: Job): Result {
       });
     }
     case "localTx": {
-      let bytes = 0;
-      const make = (): Replica =>
-        library.create(1, (update) => {
-          bytes += update.length;
-        });
+      const make = (): Replica => library.create(1, () => {});
       return run(txns.length, job.capMs, make, (replica, i) => {
         transaction(replica, () => {
           for (const patch of txns[i]!.patches) replica.splice(...patch);

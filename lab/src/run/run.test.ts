@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { maximum } from "../example/maximum-subject.ts";
 import type { Action } from "./action.ts";
@@ -68,16 +68,16 @@ const intervention: fc.Arbitrary<Intervention> = fc.oneof(
   }),
 );
 
-test("every encoded intervention is decoded to itself", () => {
-  fc.assert(
+test("every encoded intervention is decoded to itself", async () => {
+  await fc.assert(
     fc.property(intervention, (one) => {
       assert.deepEqual(readToken(token(one)), one);
     }),
   );
 });
 
-test("every encoded run is decoded to itself, and needs no escaping in a URL", () => {
-  fc.assert(
+test("every encoded run is decoded to itself, and needs no escaping in a URL", async () => {
+  await fc.assert(
     fc.property(
       fc.array(intervention),
       fc.nat(),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { EventQueue, OUT, type Queued } from "./queue.ts";
 
@@ -50,8 +50,8 @@ function item(time: number, order: number): Item {
   return { time, order, at: OUT, previous: undefined, next: undefined, name: order };
 }
 
-test("a queue returns the same items as a sorted array, with any removals", () => {
-  fc.assert(
+test("a queue returns the same items as a sorted array, with any removals", async () => {
+  await fc.assert(
     fc.property(operations, (steps) => {
       const queue = new EventQueue<Item>();
       const model = new SortedArray();

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { decode, encode, MalformedInput, uint } from "@quorate/kernel";
 
@@ -28,8 +28,8 @@ const action = fc.oneof(
   fc.record({ type: fc.constant("sync" as const), server: fc.nat(2), other: fc.nat(2) }),
 );
 
-test("the siblings are the writes that no known write has overwritten", () => {
-  fc.assert(
+test("the siblings are the writes that no known write has overwritten", async () => {
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 50 }), (script) => {
       const sets = SERVERS.map(() => new DottedSet<number>());
       const known: Known[] = SERVERS.map(() => new Map());
@@ -76,8 +76,8 @@ const sets = fc.array(action, { maxLength: 30 }).map((script) => {
   return held;
 });
 
-test("sync is commutative, associative and idempotent", () => {
-  fc.assert(
+test("sync is commutative, associative and idempotent", async () => {
+  await fc.assert(
     fc.property(sets, ([a, b, c]) => {
       assert.deepEqual(a!.sync(b!), b!.sync(a!));
       assert.deepEqual(a!.sync(b!).sync(c!), a!.sync(b!.sync(c!)));
@@ -152,8 +152,8 @@ test("pruning removes the empty entries that have not changed for longest, and o
   );
 });
 
-test("sets are decoded to themselves, and invalid bytes are rejected", () => {
-  fc.assert(
+test("sets are decoded to themselves, and invalid bytes are rejected", async () => {
+  await fc.assert(
     fc.property(sets, (held) => {
       for (const set of held) {
         assert.deepEqual(decode(setCodec, encode(setCodec, set)).entries, set.entries);

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { type Order } from "./actor.ts";
 import { compareHybrid, HybridClock, type HybridStamp, noDisk } from "./hybrid.ts";
@@ -75,8 +75,8 @@ function play(script: readonly Step[]): readonly Event[] {
 }
 
 /** Calls `check` with every pair of different events of random histories. */
-function everyPair(check: (a: Event, b: Event, order: Order) => void): void {
-  fc.assert(
+function everyPair(check: (a: Event, b: Event, order: Order) => void): Promise<void> {
+  return fc.assert(
     fc.property(steps, (script) => {
       const events = play(script);
       for (const a of events) {
@@ -87,26 +87,26 @@ function everyPair(check: (a: Event, b: Event, order: Order) => void): void {
   );
 }
 
-test("vector stamps are ordered exactly as happened-before orders events", () => {
-  everyPair((a, b, order) => assert.equal(a.vector.compare(b.vector), order));
+test("vector stamps are ordered exactly as happened-before orders events", async () => {
+  await everyPair((a, b, order) => assert.equal(a.vector.compare(b.vector), order));
 });
 
-test("a Lamport stamp is smaller than those of all events that it happened before", () => {
-  everyPair((a, b, order) => {
+test("a Lamport stamp is smaller than those of all events that it happened before", async () => {
+  await everyPair((a, b, order) => {
     if (order === "before") assert.ok(a.lamport.time < b.lamport.time);
     assert.notEqual(compareLamport(a.lamport, b.lamport), 0, "stamps are totally ordered");
   });
 });
 
-test("a hybrid stamp is smaller than those of all events that it happened before", () => {
-  everyPair((a, b, order) => {
+test("a hybrid stamp is smaller than those of all events that it happened before", async () => {
+  await everyPair((a, b, order) => {
     if (order === "before") assert.ok(compareHybrid(a.hybrid, b.hybrid) < 0);
     assert.notEqual(compareHybrid(a.hybrid, b.hybrid), 0, "stamps are totally ordered");
   });
 });
 
-test("a hybrid stamp is never behind the local wall clock, nor ahead of all wall clocks", () => {
-  fc.assert(
+test("a hybrid stamp is never behind the local wall clock, nor ahead of all wall clocks", async () => {
+  await fc.assert(
     fc.property(steps, (script) => {
       let furthest = 0;
       for (const [i, { hybrid }] of play(script).entries()) {
@@ -172,8 +172,8 @@ function playIntervals(script: readonly (typeof change extends fc.Arbitrary<infe
   return holders;
 }
 
-test("interval tree stamps are ordered as the sets of their events", () => {
-  fc.assert(
+test("interval tree stamps are ordered as the sets of their events", async () => {
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 60 }), (script) => {
       const holders = playIntervals(script);
       for (const a of holders) {
@@ -186,8 +186,8 @@ test("interval tree stamps are ordered as the sets of their events", () => {
   );
 });
 
-test("the identities of all interval tree stamps cover the whole interval, and they do not overlap", () => {
-  fc.assert(
+test("the identities of all interval tree stamps cover the whole interval, and they do not overlap", async () => {
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 60 }), (script) => {
       const all = playIntervals(script).reduce((sum, { stamp }) => sum.join(stamp), new IntervalStamp(0, 0));
       assert.equal(all.identity, 1);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { decode, encode } from "@quorate/kernel";
 
@@ -41,8 +41,8 @@ test("stamps follow the wall clock, and increase while it stands still or goes b
   );
 });
 
-test("a clock that was set back before a restart does not repeat a stamp", () => {
-  fc.assert(
+test("a clock that was set back before a restart does not repeat a stamp", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.array(fc.nat(300), { maxLength: 20 }), { maxLength: 5 }), (lives) => {
       const disk = new Memory();
       let last: HybridStamp = { ms: -1, count: 0, actor: "a" };

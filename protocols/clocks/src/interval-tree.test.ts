@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { decode, encode, MalformedInput, Random } from "@quorate/kernel";
 
@@ -91,8 +91,8 @@ const stamps = fc.array(fc.tuple(fc.nat(2), fc.nat()), { maxLength: 30 }).map((s
   return held.at(-1)!;
 });
 
-test("stamps are decoded to themselves from binary and JSON", () => {
-  fc.assert(
+test("stamps are decoded to themselves from binary and JSON", async () => {
+  await fc.assert(
     fc.property(stamps, (stamp) => {
       assert.deepEqual(decode(intervalCodec, encode(intervalCodec, stamp)), stamp);
       const json: unknown = JSON.parse(JSON.stringify(stamp));
@@ -101,8 +101,8 @@ test("stamps are decoded to themselves from binary and JSON", () => {
   );
 });
 
-test("arbitrary bytes are decoded to a stamp in normal form, or rejected as malformed", () => {
-  fc.assert(
+test("arbitrary bytes are decoded to a stamp in normal form, or rejected as malformed", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 16, max: 4 }), (bytes) => {
       try {
         assert.deepEqual(encode(intervalCodec, decode(intervalCodec, bytes)), bytes);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { decode, encode, MalformedInput } from "@quorate/kernel";
 
@@ -19,8 +19,8 @@ function events(vector: VersionVector): ReadonlySet<string> {
   return new Set(all);
 }
 
-test("the order of vectors is the inclusion of their sets of events", () => {
-  fc.assert(
+test("the order of vectors is the inclusion of their sets of events", async () => {
+  await fc.assert(
     fc.property(vectors, vectors, (a, b) => {
       const within = [...events(a)].every((event) => events(b).has(event));
       const around = [...events(b)].every((event) => events(a).has(event));
@@ -31,8 +31,8 @@ test("the order of vectors is the inclusion of their sets of events", () => {
   );
 });
 
-test("merge is the union of two vectors' events, and meet is their intersection", () => {
-  fc.assert(
+test("merge is the union of two vectors' events, and meet is their intersection", async () => {
+  await fc.assert(
     fc.property(vectors, vectors, (a, b) => {
       assert.deepEqual(events(a.merge(b)), new Set([...events(a), ...events(b)]));
       assert.deepEqual(events(a.meet(b)), new Set([...events(a)].filter((one) => events(b).has(one))));
@@ -40,8 +40,8 @@ test("merge is the union of two vectors' events, and meet is their intersection"
   );
 });
 
-test("merge is commutative, associative and idempotent", () => {
-  fc.assert(
+test("merge is commutative, associative and idempotent", async () => {
+  await fc.assert(
     fc.property(vectors, vectors, vectors, (a, b, c) => {
       assert.deepEqual(a.merge(b), b.merge(a));
       assert.deepEqual(a.merge(b).merge(c), a.merge(b.merge(c)));
@@ -77,8 +77,8 @@ test("counters are exact up to 2^53 - 1, and an increment beyond that throws", (
   assert.throws(() => last.increment("a"), { name: "ClockError", code: "overflow" });
 });
 
-test("vectors are decoded to themselves from binary and JSON", () => {
-  fc.assert(
+test("vectors are decoded to themselves from binary and JSON", async () => {
+  await fc.assert(
     fc.property(vectors, (vector) => {
       assert.deepEqual(decode(versionVectorCodec, encode(versionVectorCodec, vector)), vector);
       const json: unknown = JSON.parse(JSON.stringify(vector));
@@ -113,8 +113,8 @@ test("invalid JSON is rejected", () => {
   }
 });
 
-test("arbitrary bytes are decoded to a vector or rejected as malformed", () => {
-  fc.assert(
+test("arbitrary bytes are decoded to a vector or rejected as malformed", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 24 }), (bytes) => {
       try {
         const vector = decode(versionVectorCodec, bytes);

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { type Codec, decode, encode, MalformedInput } from "@quorate/kernel";
 import { testSamples } from "@quorate/testkit/samples";
@@ -62,12 +62,12 @@ export const meta = plain<SnapshotMeta>({
 export function examine<T>(title: string, codec: Codec<T>, values: fc.Arbitrary<T>): void {
   testSamples(title, codec);
 
-  test(`${title} are decoded to themselves`, () => {
-    fc.assert(fc.property(values, (value) => assert.deepEqual(decode(codec, encode(codec, value)), value)));
+  test(`${title} are decoded to themselves`, async () => {
+    await fc.assert(fc.property(values, (value) => assert.deepEqual(decode(codec, encode(codec, value)), value)));
   });
 
-  test(`truncated ${title}, and those with extra bytes, are rejected`, () => {
-    fc.assert(
+  test(`truncated ${title}, and those with extra bytes, are rejected`, async () => {
+    await fc.assert(
       fc.property(values, fc.nat(), (value, cut) => {
         const bytes = encode(codec, value);
         const short = bytes.slice(0, cut % bytes.length);
@@ -77,8 +77,8 @@ export function examine<T>(title: string, codec: Codec<T>, values: fc.Arbitrary<
     );
   });
 
-  test(`bytes that are no ${title} are rejected with MalformedInput`, () => {
-    fc.assert(
+  test(`bytes that are no ${title} are rejected with MalformedInput`, async () => {
+    await fc.assert(
       fc.property(
         fc.oneof(
           data,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { Random } from "@quorate/kernel";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { PositionTable } from "./position-table.ts";
 import { between, comparePositions, counterAt, LEFT, MAX_RANK, type Position } from "./position.ts";
@@ -47,8 +47,8 @@ class Author {
   }
 }
 
-test("a new position is between its neighbours and unique, for any actor", () => {
-  fc.assert(
+test("a new position is between its neighbours and unique, for any actor", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.record({ at: fc.nat(), author: fc.nat(2), remove: fc.nat(4) }), { maxLength: 120 }),
       (steps) => {

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { decode, encode, MalformedInput } from "@quorate/kernel";
 
 import { jsonDocument, list, lww, mapOf, Replica, set } from "./index.ts";
 import { json, MAX_NESTING, number, wellFormed } from "./values.ts";
 
-test("JSON values and numbers are decoded exactly", () => {
-  fc.assert(
+test("JSON values and numbers are decoded exactly", async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       const normal = json.normal(value as never);
       assert.deepEqual(decode(json.codec, encode(json.codec, normal)), normal);
@@ -20,8 +20,8 @@ test("JSON values and numbers are decoded exactly", () => {
   }
 });
 
-test("any bytes are decoded to a value or rejected as malformed, and nesting is bounded", () => {
-  fc.assert(
+test("any bytes are decoded to a value or rejected as malformed, and nesting is bounded", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 30, max: 8 }), (bytes) => {
       try {
         decode(json.codec, bytes);

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { ORIGIN } from "./coordinates/vivaldi.ts";
 import { VERSIONS } from "./swim/member.ts";
@@ -119,8 +119,8 @@ const message: fc.Arbitrary<Message> = fc.oneof(
   fc.record({ type: fc.constant("streamError" as const), exchange: count, text: fc.string() }),
 );
 
-test("arbitrary well-formed messages neither stop a node nor exceed its limits", () => {
-  fc.assert(
+test("arbitrary well-formed messages neither stop a node nor exceed its limits", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(message, fc.integer({ min: 0, max: 3000 })), { maxLength: 60 }), (messages) => {
       const harness = serfHarness(["b", "c"], {
         membersMax: MEMBERS_MAX,

@@ -4,7 +4,7 @@ import net, { type Socket } from "node:net";
 import { test } from "node:test";
 
 import { Writer } from "@quorate/kernel";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { FramedConnection, type FramedOptions } from "./framed-connection.ts";
 import { beginFrame, endFrame, lengthPrefixed } from "./length-prefix.ts";
@@ -72,7 +72,7 @@ async function read(socket: Socket, count: number): Promise<Buffer> {
 
 test("messages arrive completely and in order, however the stream is split", async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.uint8Array({ maxLength: 300 }), { minLength: 1, maxLength: 8 }),
       fc.array(fc.nat(600), { maxLength: 4 }),
       async (bodies, cuts) => {

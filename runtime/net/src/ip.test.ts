@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { formatIp, parseIp } from "./ip.ts";
 
@@ -22,9 +22,9 @@ test("names and the historical notations of IPv4 are not addresses", () => {
   }
 });
 
-test("an IPv6 address is formatted as in a URL, and parsed to the same bytes", () => {
+test("an IPv6 address is formatted as in a URL, and parsed to the same bytes", async () => {
   const groups = fc.array(fc.oneof(fc.constant(0), fc.nat(0xfffe)), { minLength: 8, maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(groups, (all) => {
       const bytes = all.flatMap((group) => [group >> 8, group & 0xff]);
       const text = formatIp(Uint8Array.from(bytes));

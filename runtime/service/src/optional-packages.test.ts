@@ -27,7 +27,7 @@ test("a package is accepted from its oldest supported version up to the next maj
 });
 
 test("the message names the version found, the version needed and the command", (t) => {
-  const from = fileIn(t, INSTALLED, { pg: "8.20.0", "@ethereumjs/util": "10.0.0" });
+  const from = fileIn(t, INSTALLED, { pg: "8.20.0", "@ethereumjs/util": "10.2.0" });
   assert.equal(
     packageFault(["pg", "@ethereumjs/util", "@ethereumjs/vm"], from),
     "pg 8.20.0 is installed, but Quorate needs ^8.21; @ethereumjs/vm is not installed: npm install pg@^8.21 @ethereumjs/vm@10",

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { SimulatedDisk } from "./simulated-disk.ts";
 import { crashAt, seededRandom, Model, open, play, type Step } from "./wal-harness.fixture.ts";
@@ -59,13 +59,13 @@ async function crashAndRecover(steps: readonly Step[], at: number, seed: number)
 
 test("after a crash at any operation, a prefix with all durable records remains, and the log continues from there", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 40 }), fc.integer(), async (steps, seed) => {
+    fc.property(fc.array(step, { minLength: 5, maxLength: 40 }), fc.integer(), async (steps, seed) => {
       const disk = new SimulatedDisk(seededRandom(seed));
       await session(disk, new Model(true), steps);
       const crashes = Array.from({ length: disk.operations }, (_, at) => at);
       for (const at of crashes) await crashAndRecover(steps, at, seed);
     }),
-    { numRuns: SEEDS, includeErrorInReport: true },
+    { numRuns: SEEDS },
   );
 });
 

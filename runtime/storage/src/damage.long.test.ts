@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { CheckpointEncoder } from "./checkpoint-file.ts";
 import { StorageError } from "./errors.ts";
@@ -327,7 +327,7 @@ test("random bytes in a segment or checkpoint are an error or are truncated, and
     fc.uint8Array({ maxLength: 40 }),
   );
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(frame, { maxLength: 8 }),
       bytes,
       fc.boolean(),

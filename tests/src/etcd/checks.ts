@@ -84,7 +84,7 @@ export async function hashKv(client: Etcd3, revision: string, timeoutMs = 60_000
   const { client: calls } = client.maintenance as unknown as { readonly client: ICallable<unknown> };
   // A hash reads the whole history, so it takes longer than other calls.
   const options = { deadline: Date.now() + timeoutMs };
-  const { hash } = (await calls.exec("Maintenance", "hashKv", { revision }, options)) as { readonly hash: number };
+  const { hash } = await calls.exec<{ readonly hash: number }>("Maintenance", "hashKv", { revision }, options);
   assert.ok(hash > 0, "a hash of something");
   return hash;
 }

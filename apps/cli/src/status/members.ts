@@ -34,7 +34,7 @@ export async function members(flags: ClusterFlags, terminal: Terminal): Promise<
   return works(seen) ? EXIT.fine : EXIT.failed;
 }
 
-export function membersOf({ nodes, groups }: Survey): readonly Member[] {
+function membersOf({ nodes, groups }: Survey): readonly Member[] {
   const listed = new Map(nodes.flatMap(({ report }) => report?.members ?? []).map((each) => [each.name, each]));
   // For each group, prefer the leader's view, because the leader has the newest membership.
   const views = groups.map(({ name, leader }) => {
@@ -67,7 +67,7 @@ function kindIn({ voters, learners, promotable }: GroupReport, name: string): st
   return learners.includes(name) ? "learner" : "unknown";
 }
 
-export function membersText(list: readonly Member[], paint: Terminal["paint"]): string {
+function membersText(list: readonly Member[], paint: Terminal["paint"]): string {
   const purposes = Object.keys(list[0]?.addresses ?? {});
   const columns = ["NAME", "REACHABLE", "KIND", "LEADS", ...purposes.map((each) => each.toUpperCase())];
   const rows = list.map(({ name, reachable, groups, leads, addresses }) => [

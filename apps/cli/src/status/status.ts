@@ -145,7 +145,7 @@ export function works(seen: Survey): boolean {
   return groups.every(({ name, quorum }) => quorum && alarmsOf(seen, name).size === 0);
 }
 
-export function statusJson(seen: Survey): string {
+function statusJson(seen: Survey): string {
   const nodes = seen.nodes.map(({ name, endpoint, report, reason }) => ({
     name,
     endpoint,

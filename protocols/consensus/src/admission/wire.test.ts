@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { MalformedInput } from "@quorate/kernel";
 
@@ -103,7 +103,7 @@ const forged = fc
     reportOf(diskId, Object.fromEntries(fields.map((key) => [key, values[key]]))),
   );
 
-test("a hostile peer's messages make the process throw nothing but MalformedInput, also after a restart", () => {
+test("a hostile peer's messages make the process throw nothing but MalformedInput, also after a restart", async () => {
   const state = fc.constantFrom(undefined, stateOf("n1"), stateOf("n1#000001aaaaaa", { isAdmitted: false }));
   const step = fc.oneof(
     { weight: 6, arbitrary: forged },
@@ -129,7 +129,7 @@ test("a hostile peer's messages make the process throw nothing but MalformedInpu
       }
     },
   );
-  fc.assert(property, { numRuns: Math.max(200, 10 * Number(process.env["QUORATE_SEEDS"] ?? 0)) });
+  await fc.assert(property, { numRuns: Math.max(200, 10 * Number(process.env["QUORATE_SEEDS"] ?? 0)) });
 });
 
 test("a founder's round that cannot be raised is malformed", () => {

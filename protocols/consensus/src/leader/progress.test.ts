@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { LeaderContext } from "./context.ts";
 import { Progress } from "./progress.ts";
@@ -74,9 +74,9 @@ test("only an installed snapshot ends the wait for it, not a rejection or an old
   assert.deepEqual([progress.state, progress.match, progress.next], ["replicate", 10, 11]);
 });
 
-test("with any answers, `match` never decreases and `next` stays above it", () => {
+test("with any answers, `match` never decreases and `next` stays above it", async () => {
   const step = fc.tuple(fc.nat(4), fc.nat(20), fc.nat(20));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const progress = new Progress(5, 0);
       let match = 0;

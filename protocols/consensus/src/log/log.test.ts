@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { type Entry, entryBytes } from "./entry.ts";
 import { initialConfiguration } from "../membership/changes.ts";
@@ -93,8 +93,8 @@ test("§5.4.1: logs are compared by the last term, then by length", () => {
 
 const terms = fc.array(fc.integer({ min: 1, max: 4 }), { maxLength: 12 }).map((list) => list.toSorted((a, b) => a - b));
 
-test("the conflict hint is the last index whose term is at most the given one", () => {
-  fc.assert(
+test("the conflict hint is the last index whose term is at most the given one", async () => {
+  await fc.assert(
     fc.property(terms, fc.nat(14), fc.nat(5), fc.nat(12), (list, from, term, base) => {
       const log = logOf(...list);
       log.compact(Math.min(base, list.length));
@@ -110,10 +110,10 @@ test("the conflict hint is the last index whose term is at most the given one", 
 
 type Command = readonly [verb: "append" | "truncate" | "compact" | "reset", at: number, size: number];
 
-test("after any operations, a log equals a plain list of entries", () => {
+test("after any operations, a log equals a plain list of entries", async () => {
   const verbs = fc.constantFrom<Command[0]>("append", "append", "truncate", "compact", "reset");
   const commands = fc.array(fc.tuple(verbs, fc.nat(20), fc.nat(50)), { maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(commands, (list) => {
       const log = new Log(initialConfiguration({ voters: [] }));
       let model: { readonly index: number; readonly entry: Entry }[] = [];

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { Configuration } from "../log/entry.ts";
 import {
@@ -106,9 +106,9 @@ const change: fc.Arbitrary<MembershipChange> = fc.oneof(
   fc.record({ type: fc.constant("describe" as const), node, priority: fc.nat(3) }),
 );
 
-test("any majorities of consecutive configurations overlap", () => {
+test("any majorities of consecutive configurations overlap", async () => {
   const subset = fc.subarray(NODES);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(change)), subset, subset, (requests, one, other) => {
       let now = initialConfiguration({ voters: ["a", "b", "c"] });
       for (const changes of requests) {
@@ -127,8 +127,8 @@ test("any majorities of consecutive configurations overlap", () => {
   );
 });
 
-test("every member has exactly one role after any changes", () => {
-  fc.assert(
+test("every member has exactly one role after any changes", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.array(change)), (requests) => {
       let now = initialConfiguration({ voters: ["a", "b", "c"] });
       for (const changes of requests) {

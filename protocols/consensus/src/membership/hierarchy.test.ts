@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { type Hierarchy, isQuorumIn, reachedIn } from "./hierarchy.ts";
 
@@ -20,8 +20,8 @@ test("a quorum has more than half of the weight in more than half of the groups 
   assert.deepEqual(["0124568", "036", ""].map(isQuorum), [false, false, false]);
 });
 
-test("any two quorums intersect", () => {
-  fc.assert(
+test("any two quorums intersect", async () => {
+  await fc.assert(
     fc.property(hierarchies, (hierarchy) => {
       // Two quorums must overlap. Every superset of a quorum is a quorum, so if two were disjoint, one of them and its
       // complement would both be quorums. It is enough to check for that.
@@ -33,9 +33,9 @@ test("any two quorums intersect", () => {
   );
 });
 
-test("an index is committed exactly if the nodes that have reached it are a quorum", () => {
+test("an index is committed exactly if the nodes that have reached it are a quorum", async () => {
   const indexes = fc.array(fc.nat(5), { minLength: 12, maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(hierarchies, indexes, (hierarchy, reached) => {
       const at = (node: string) => reached[Number(node)]!;
       const committed = reachedIn(hierarchy, at);

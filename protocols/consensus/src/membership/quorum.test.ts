@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { isQuorum, members, reachedByQuorum, voters } from "./quorum.ts";
 
@@ -22,8 +22,8 @@ function isQuorumSlowly({ voters: incoming, outgoing }: Voting, yes: readonly st
   );
 }
 
-test("a quorum is more than half of the voters, and of the outgoing ones", () => {
-  fc.assert(
+test("a quorum is more than half of the voters, and of the outgoing ones", async () => {
+  await fc.assert(
     fc.property(configuration, fc.subarray(NODES), (config, yes) => {
       assert.equal(
         isQuorum(config, (node) => yes.includes(node)),
@@ -34,9 +34,9 @@ test("a quorum is more than half of the voters, and of the outgoing ones", () =>
   );
 });
 
-test("a quorum has reached a value if the nodes that have reached it are a quorum", () => {
+test("a quorum has reached a value if the nodes that have reached it are a quorum", async () => {
   const reached = fc.array(fc.nat(5), { minLength: NODES.length, maxLength: NODES.length });
-  fc.assert(
+  await fc.assert(
     fc.property(configuration, reached, (config, values) => {
       const at = (node: string) => values[NODES.indexOf(node)]!;
       let expected = 0;
@@ -50,8 +50,8 @@ test("a quorum has reached a value if the nodes that have reached it are a quoru
   );
 });
 
-test("any two quorums of a configuration overlap", () => {
-  fc.assert(
+test("any two quorums of a configuration overlap", async () => {
+  await fc.assert(
     fc.property(configuration, fc.subarray(NODES), fc.subarray(NODES), (config, one, other) => {
       fc.pre(isQuorum(config, (node) => one.includes(node)));
       fc.pre(isQuorum(config, (node) => other.includes(node)));
@@ -60,8 +60,8 @@ test("any two quorums of a configuration overlap", () => {
   );
 });
 
-test("a joint quorum is a quorum before and after the change", () => {
-  fc.assert(
+test("a joint quorum is a quorum before and after the change", async () => {
+  await fc.assert(
     fc.property(configuration, fc.subarray(NODES), (config, yes) => {
       const holds = (node: string) => yes.includes(node);
       fc.pre(config.outgoing.length > 0 && isQuorum(config, holds));

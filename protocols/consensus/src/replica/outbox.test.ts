@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { decode } from "@quorate/kernel";
 
@@ -149,9 +149,9 @@ test("a batch acknowledges the last batch that was applied when it was closed", 
   assert.equal(decode(batchCodec, outbox.nextToSend(BIG)!.data).acknowledged, 1);
 });
 
-test("after any operations, batches are sent in order, the window is respected, and byte counts are correct", () => {
+test("after any operations, batches are sent in order, the window is respected, and byte counts are correct", async () => {
   const step = fc.tuple(fc.nat(5), fc.nat(40));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), fc.integer({ min: 1, max: 300 }), (steps, w) => {
       const outbox = new Outbox();
       let ids = 0;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { bytes, MalformedInput, Reader, uint, Writer } from "@quorate/kernel";
 
@@ -82,10 +82,10 @@ class SlowSessions {
   }
 }
 
-test("sessions behave like a simple list of them, for any batches in any order", () => {
+test("sessions behave like a simple list of them, for any batches in any order", async () => {
   const name = fc.constantFrom("p", "q", "r", "s");
   const step = fc.tuple(fc.nat(3), name, fc.nat(2), fc.integer({ min: 1, max: 6 }), fc.nat(7));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), fc.nat(2), (steps, more) => {
       const slow = new SlowSessions(more + 1);
       let sessions = new Sessions<number>(more + 1);

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { decode, encode, MalformedInput } from "@quorate/kernel";
 
@@ -79,10 +79,10 @@ test("an unknown tag, and a first generation with a prefix, are rejected", () =>
   assert.throws(() => decode(messages, Uint8Array.of(255, 1, 7, 0, 0, 0)), MalformedInput);
 });
 
-test("a seal that switches engines is distinguished from any other seal", () => {
+test("a seal that switches engines is distinguished from any other seal", async () => {
   const move = { from: 3, to: "paxos" };
   assert.deepEqual(readMove(writeMove(move)), move);
   const foreign = fc.uint8Array().filter((bytes) => bytes[1] !== "q".codePointAt(0));
-  fc.assert(fc.property(foreign, (data) => assert.equal(readMove(data), undefined)));
+  await fc.assert(fc.property(foreign, (data) => assert.equal(readMove(data), undefined)));
   assert.equal(readMove(Uint8Array.of(...writeMove(move), 0)), undefined);
 });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { type Codec, decode, encode, MalformedInput } from "@quorate/kernel";
 
@@ -121,9 +121,9 @@ test("tags do not change", () => {
   );
 });
 
-test("no engine decodes another's messages or records", () => {
+test("no engine decodes another's messages or records", async () => {
   const foreign = (codec: Codec<never>, bytes: Uint8Array) => assert.throws(() => decode(codec, bytes), /unknown tag/);
-  fc.assert(
+  await fc.assert(
     fc.property(message, record, (m, r) => {
       for (const other of [raftMessages, paxosMessages]) {
         foreign(other as Codec<never>, encode(messageCodec, m));

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { InvariantViolation } from "@quorate/kernel";
 
@@ -22,9 +22,9 @@ function history(base: number, words: string): Log {
   return log;
 }
 
-test("zxids are ordered like terms and indices, until the counter wraps", () => {
+test("zxids are ordered like terms and indices, until the counter wraps", async () => {
   const at = fc.integer({ min: 0, max: COUNTERS - 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(2 ** 20), epoch, epoch, at, at, (lap, e, f, i, j) => {
       const order = compareZxids(zxidOf(e, lap * COUNTERS + i), zxidOf(f, lap * COUNTERS + j));
       assert.equal(Math.sign(order), Math.sign(e - f) || Math.sign(i - j));
@@ -32,8 +32,8 @@ test("zxids are ordered like terms and indices, until the counter wraps", () => 
   );
 });
 
-test("a zxid's counter is converted to its index, given any index less than 2³² above it", () => {
-  fc.assert(
+test("a zxid's counter is converted to its index, given any index less than 2³² above it", async () => {
+  await fc.assert(
     fc.property(index, fc.integer({ min: 0, max: COUNTERS - 1 }), (i, above) => {
       fc.pre(i + above <= Number.MAX_SAFE_INTEGER);
       assert.equal(indexAtOrBelow(i + above, zxidOf(1, i).counter), i);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { CausalContext } from "./context.ts";
 import { counterOf, indexOf, MAX_COUNTER, pack } from "./dots.ts";
@@ -29,8 +29,8 @@ function contextOf(added: readonly Range[]): CausalContext {
   return context;
 }
 
-test("a context is the set of the dots that were added", () => {
-  fc.assert(
+test("a context is the set of the dots that were added", async () => {
+  await fc.assert(
     fc.property(ranges, (added) => {
       const context = contextOf(added);
       const expected = plain(added);
@@ -43,16 +43,16 @@ test("a context is the set of the dots that were added", () => {
   );
 });
 
-test("the order in which dots are added does not matter", () => {
-  fc.assert(
+test("the order in which dots are added does not matter", async () => {
+  await fc.assert(
     fc.property(ranges, (added) => {
       assert.deepEqual(contextOf(added.toReversed()), contextOf(added));
     }),
   );
 });
 
-test("merging is set union, including is set inclusion", () => {
-  fc.assert(
+test("merging is set union, including is set inclusion", async () => {
+  await fc.assert(
     fc.property(ranges, ranges, (one, other) => {
       const [left, right] = [contextOf(one), contextOf(other)];
       const within = [...plain(other)].every((dot) => plain(one).has(dot));

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { Part } from "./messages.ts";
 import { BroadcastQueue, PART_OVERHEAD } from "./broadcast-queue.ts";
@@ -83,12 +83,12 @@ test("a packet has at most the allowed number of parts", () => {
   assert.equal(parts.length, 4);
 });
 
-test("packets fit their budget, and each message is transmitted exactly as often as allowed", () => {
+test("packets fit their budget, and each message is transmitted exactly as often as allowed", async () => {
   const step = fc.oneof(
     fc.record({ key: fc.integer({ min: 0, max: 9 }), bytes: fc.integer({ min: 12, max: 300 }) }),
     fc.integer({ min: 0, max: 700 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 80 }), (steps) => {
       const limit = 3;
       const queue = new BroadcastQueue();

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { copy } from "@quorate/kernel";
 
 import { isPresent, type MemberRecord, type MemberState, VERSIONS } from "./member.ts";
@@ -14,13 +14,13 @@ function record(name: string, state: MemberState, incarnation = 1): MemberRecord
 const STATES: readonly MemberState[] = ["alive", "suspect", "dead", "left"];
 
 for (const shared of [0, 3]) {
-  test(`a table with ${shared} initial members behaves like a map with counts`, () => {
+  test(`a table with ${shared} initial members behaves like a map with counts`, async () => {
     const base = initialMembers(Array.from({ length: shared }, (_, i) => record(`${i}`, "alive")));
     const step = fc.record({
       name: fc.integer({ min: 0, max: 5 }).map(String),
       state: fc.constantFrom(...STATES, undefined),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const table = new MemberTable(base);
         const plain = new Map(base.records.map((entry) => [entry.name, entry]));

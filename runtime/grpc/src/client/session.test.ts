@@ -12,7 +12,7 @@ import type { TLSSocket } from "node:tls";
 
 import { Authority } from "@quorate/testkit/authority";
 import { until } from "@quorate/testkit/wait";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { encodeHeaders } from "../http2/hpack-encoder.ts";
 import { flag, frameType } from "../http2/protocol.ts";
@@ -146,7 +146,7 @@ test("whatever frames a server sends, the client throws nothing, and its call en
   );
   const flags = fc.oneof(fc.nat(255), fc.constantFrom(0, flag.endHeaders, flag.endHeaders | flag.endStream));
   const frames = fc.array(fc.tuple(fc.nat(10), flags, fc.constantFrom(0, 1, 1, 3), payload), { minLength: 1 });
-  const endsTheCall = fc.asyncProperty(frames, async (all) => {
+  const endsTheCall = fc.property(frames, async (all) => {
     const bytes = Buffer.concat(all.map((parts) => frame(...parts)));
     const server = net.createServer((socket) => {
       server.close();

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { GrpcServer } from "../server/server.ts";
 import { encodeHeaders } from "./hpack-encoder.ts";
 import { FrameReader, type FrameSink } from "./frame-reader.ts";
@@ -63,7 +63,7 @@ async function assertServes(): Promise<void> {
 test("random frames cause an error or are accepted, and never damage the server", async () => {
   const frames = fc.array(anyFrame, { maxLength: 12 });
   await fc.assert(
-    fc.asyncProperty(frames, (list) => survives(Buffer.concat([preface, settings(), ...list]))),
+    fc.property(frames, (list) => survives(Buffer.concat([preface, settings(), ...list]))),
     { numRuns: 300 },
   );
   await assertServes();
@@ -72,7 +72,7 @@ test("random frames cause an error or are accepted, and never damage the server"
 test("mutated frames cause an error or are accepted, and never damage the server", async () => {
   const changes = fc.array(fc.tuple(fc.nat(sound.length - 1), fc.nat(255)), { minLength: 1, maxLength: 4 });
   await fc.assert(
-    fc.asyncProperty(changes, async (list) => {
+    fc.property(changes, async (list) => {
       const spoiled = Buffer.from(sound);
       for (const [at, byte] of list) spoiled[at] = byte;
       await survives(spoiled);
@@ -96,10 +96,10 @@ class Recorder implements FrameSink {
   }
 }
 
-test("frames do not depend on how the bytes are divided, and at most one is buffered", () => {
+test("frames do not depend on how the bytes are divided, and at most one is buffered", async () => {
   const frames = fc.array(anyFrame, { maxLength: 20 });
   const cuts = fc.array(fc.integer({ min: 1, max: 60 }), { minLength: 1, maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(frames, cuts, (list, sizes) => {
       const bytes = Buffer.concat(list);
       const whole = new Recorder();

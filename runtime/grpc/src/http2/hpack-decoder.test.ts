@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { HeaderBlock } from "./header-block.ts";
 import { HpackDecoder } from "./hpack-decoder.ts";
 import { encodeHeaders } from "./hpack-encoder.ts";
@@ -119,10 +119,10 @@ test("RFC 9113 8.2 and 8.3: malformed blocks are recognised", () => {
   }
 });
 
-test("the decoder reads the output of the encoder", () => {
+test("the decoder reads the output of the encoder", async () => {
   const text = fc.stringMatching(/^[ -~]{0,300}$/);
   const name = fc.stringMatching(/^[a-z][a-z0-9-]{0,40}$/).map((name) => `x-${name}`);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(name, text), { maxLength: 8 }), (headers) => {
       const bytes = encodeHeaders(headers);
       const block = new HpackDecoder(4096, 1 << 20).decode(bytes, 0, bytes.length);
@@ -134,13 +134,13 @@ test("the decoder reads the output of the encoder", () => {
   );
 });
 
-test("random and mutated blocks are decoded or rejected with a COMPRESSION_ERROR", () => {
+test("random and mutated blocks are decoded or rejected with a COMPRESSION_ERROR", async () => {
   const good = Buffer.from("828684418cf1e3c2e5f23a6ba0ab90f4ff5886a8eb10649cbf", "hex");
   const mutated = fc
     .tuple(fc.nat(good.length - 1), fc.nat(255))
     .map(([at, byte]) => Buffer.concat([good.subarray(0, at), Buffer.of(byte), good.subarray(at)]));
   const random = fc.uint8Array({ maxLength: 64 }).map((bytes) => Buffer.from(bytes));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(mutated, random), { maxLength: 6 }), (blocks) => {
       const decoder = new HpackDecoder(256, 4096);
       try {

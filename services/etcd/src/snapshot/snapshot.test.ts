@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { copyState, ValueLost } from "@quorate/consensus";
 import { MalformedInput } from "@quorate/kernel";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { AuthChange } from "../state/auth/auth-changes.ts";
 import { authCommand } from "../state/commands.ts";
@@ -37,8 +37,8 @@ const contents = fc.uniqueArray(
   { maxLength: 300, selector: ({ key }) => Buffer.from(key).toString("hex") },
 );
 
-test("a database contains the rows of each bucket in order, whatever their size", () => {
-  fc.assert(
+test("a database contains the rows of each bucket in order, whatever their size", async () => {
+  await fc.assert(
     fc.property(contents, fc.array(fc.nat(50), { maxLength: 20 }), (large, small) => {
       const rows: readonly Row[] = large
         .map(({ key, length }) => ({ key, value: new Uint8Array(length).fill(length) }))
@@ -197,9 +197,9 @@ test("the last row of a database has the raised revision, also if a key changes 
   assert.deepEqual(servicesNamed(sourceOf(databaseOf(copy))), ["2", "1002t"]);
 });
 
-test("a damaged database is rejected, and never read forever", () => {
+test("a damaged database is rejected, and never read forever", async () => {
   const good = databaseOf(busy());
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.nat(good.length - 1), fc.nat(255)), { minLength: 1, maxLength: 8 }),
       // Corrupt the page headers in particular, because changes there do the most damage.

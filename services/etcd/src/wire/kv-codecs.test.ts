@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MalformedInput, Writer } from "@quorate/kernel";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bytesOf } from "./binary.ts";
 import { keyValueLength, readPut, readRange, readTxn, writeKeyValue } from "./kv-codecs.ts";
 import { keyValueMessage, METHODS } from "./methods.ts";
@@ -17,9 +17,9 @@ const int = fc.oneof(
   fc.constantFrom(0x7fff_ffff, 0x8000_0000, 0xffff_ffff, 0x1_0000_0000),
 );
 
-test("the hand-written decoder reads a put that the generated codec has encoded", () => {
+test("the hand-written decoder reads a put that the generated codec has encoded", async () => {
   const request = { key, value, lease: id, prevKv: fc.boolean(), ignoreValue: fc.boolean() };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.record({ ...request, ignoreLease: fc.boolean() }), (put) => {
       const bytes = METHODS.put.request.toBytes({ ...put, key: bytesOf(put.key) });
       const read = readPut(bytes, 0, bytes.length);
@@ -28,13 +28,13 @@ test("the hand-written decoder reads a put that the generated codec has encoded"
   );
 });
 
-test("the hand-written decoder reads a range request that the generated codec has encoded", () => {
+test("the hand-written decoder reads a range request that the generated codec has encoded", async () => {
   const flags = { serializable: fc.boolean(), keysOnly: fc.boolean(), countOnly: fc.boolean() };
   const bounds = { minModRevision: int, maxModRevision: int, minCreateRevision: int };
   const sorting = { sortOrder: fc.integer({ min: 0, max: 9 }), sortTarget: fc.nat(9) };
   const request = { key, rangeEnd: key, limit: int, revision: int, ...sorting, ...flags };
   const range = fc.record({ ...request, ...bounds, maxCreateRevision: int });
-  fc.assert(
+  await fc.assert(
     fc.property(range, (request) => {
       const bytes = METHODS.range.request.toBytes(rangeMessage(request));
       assert.deepEqual(readRange(bytes, 0, bytes.length), { ...request });
@@ -42,10 +42,10 @@ test("the hand-written decoder reads a range request that the generated codec ha
   );
 });
 
-test("the hand-written encoding of a pair equals the generated one, and has the computed length", () => {
+test("the hand-written encoding of a pair equals the generated one, and has the computed length", async () => {
   const revision = fc.oneof(fc.nat(), fc.maxSafeNat());
   const numbers = { createRevision: revision, modRevision: revision, version: revision };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.record({ key, ...numbers, value, lease: id }), (kv) => {
       const writer = new Writer();
       writeKeyValue(writer, kv);
@@ -85,8 +85,8 @@ test("unknown fields are skipped, and damaged ones rejected", () => {
   }
 });
 
-test("arbitrary bytes are decoded or rejected", () => {
-  fc.assert(
+test("arbitrary bytes are decoded or rejected", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       for (const read of [readPut, readRange, readTxn]) {
         try {

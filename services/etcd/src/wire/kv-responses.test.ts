@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { Writer } from "@quorate/kernel";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { type OpResult, type TxnResult } from "../state/results.ts";
 import { listOf } from "../state/selection.ts";
@@ -86,9 +86,9 @@ function txnMessage(result: TxnResult, head: TxnResponseMessage["header"]): TxnR
   return { header: head, succeeded: result.succeeded, responses: result.responses.map(opMessage) };
 }
 
-test("hand-written responses equal those of the generated codec", () => {
+test("hand-written responses equal those of the generated codec", async () => {
   const writer = new ResponseWriter();
-  fc.assert(
+  await fc.assert(
     fc.property(range, fc.array(op, { maxLength: 4 }), (result, responses) => {
       const encoded = { identity: identity.finish(), revision: result.revision, raftTerm: 7 };
       writer.length = 0;

@@ -17,7 +17,7 @@ import { type AlarmMember as Alarm, Maintenance } from "./generated/maintenance_
 import { type Event, type KeyValue, KeyValueSchema } from "./generated/mvcc_pb.ts";
 import * as watch from "./generated/watch_pb.ts";
 
-export type { EtcdMethod, MessageCodec } from "./codec.ts";
+export type { EtcdMethod } from "./codec.ts";
 
 /** All methods, by their names in lowerCamelCase. No two services have a method of the same name. */
 export const METHODS: MethodsOf<typeof kv.KV> &

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Writer } from "@quorate/kernel";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { binaryOf } from "./binary.ts";
 import { type KeyValue } from "./kv.ts";
 import { type KeyValueMessage, METHODS } from "./methods.ts";
@@ -30,10 +30,10 @@ function plain(kv: KeyValue | KeyValueMessage | undefined): object | undefined {
   return { ...kv, key, value: Array.from(kv.value) };
 }
 
-test("the generated codec decodes hand-written event messages", () => {
+test("the generated codec decodes hand-written event messages", async () => {
   const watchId = fc.integer({ min: -5, max: 1e9 });
   const batch = fc.record({ watchId, events: fc.array(event) });
-  fc.assert(
+  await fc.assert(
     fc.property(batch, fc.boolean(), number, id, (events, fragment, revision, member) => {
       const identity = new Writer();
       writeIdentity(identity, "abc", member);
@@ -52,8 +52,8 @@ test("the generated codec decodes hand-written event messages", () => {
   );
 });
 
-test("the computed length of an event is its encoded length", () => {
-  fc.assert(
+test("the computed length of an event is its encoded length", async () => {
+  await fc.assert(
     fc.property(event, (one) => {
       const writer = new Writer();
       writeEvent(writer, one);

@@ -70,11 +70,12 @@ test("a transaction that has a list in place of a string, or the reverse, is mal
     [2, [[list.slice(0, 20), []]]],
     [2, [[address, [list]]]],
     [2, [[address, ""]]],
+    [2, ""],
     [4, [], [[7, list.slice(0, 20), 0, ...signature]]],
   ];
   for (const [type, ...lists] of cases) {
     const bytes = Uint8Array.of(type, ...RLP.encode([7, 0, 1, 3e9, 90_000, address, 0, "", ...lists, ...signature]));
-    assert.throws(() => readTransaction(bytes, rules), /^Rejection: rlp: .*a list/);
+    assert.throws(() => readTransaction(bytes, rules), /^Rejection: rlp: Invalid EIP-(2930|7702) transaction/);
   }
 });
 

@@ -67,10 +67,10 @@ test("the library analyses a contract once, and leaves a run of simple instructi
   const steps: string[] = [];
   evm.events.on("step", ({ opcode }) => void steps.push(opcode.name));
   // The code has an MCOPY, at which the library asks for the analysis, a jump, and two MLOADs, of which the first
-  // makes the memory grow.
+  // makes the memory grow. The library marks MCOPY as asynchronous, so our loop resumes only at the PUSH1 after it.
   const code = hexToBytes("0x5f5f5f5e6007565b5f515f51");
   const [first, second] = [await evm.runCode({ code }), await evm.runCode({ code })];
   assert.equal(second.exceptionError, undefined);
-  assert.deepEqual(steps, ["PUSH0", "MCOPY", "MLOAD", "PUSH0", "MCOPY", "MLOAD"]);
+  assert.deepEqual(steps, ["PUSH0", "MCOPY", "PUSH1", "MLOAD", "PUSH0", "MCOPY", "PUSH1", "MLOAD"]);
   assert.equal(second.runState!.validJumps, first.runState!.validJumps);
 });

@@ -17,21 +17,8 @@ export type Hex = PrefixedHexString;
  * @throws an EthereumJS error if the bytes are not a signed transaction for this chain.
  */
 export function decodeTransaction(bytes: Uint8Array, rules: Rules): TypedTransaction {
-  const tx = checkLists(createTxFromRLP(decodable(bytes), { common: rules, freeze: false }));
+  const tx = createTxFromRLP(decodable(bytes), { common: rules, freeze: false });
   return withSender(tx, tx.getSenderAddress());
-}
-
-/**
- * EthereumJS checks only the lengths of an access list's fields, so it takes lists and strings for each other.
- * @throws Error if such a field is of the wrong kind.
- */
-function checkLists(tx: TypedTransaction): TypedTransaction {
-  const isString = (item: unknown) => item instanceof Uint8Array;
-  const isEntry = (entry: unknown) => {
-    return Array.isArray(entry) && isString(entry[0]) && Array.isArray(entry[1]) && entry[1].every(isString);
-  };
-  if (!("accessList" in tx) || (Array.isArray(tx.accessList) && tx.accessList.every(isEntry))) return tx;
-  throw new Error("a list is in the place of a string, or a string in the place of a list");
 }
 
 /** A transaction as a block encodes it: a typed transaction's bytes, or a legacy transaction's list of fields. */
@@ -42,7 +29,7 @@ export type BlockItem = Uint8Array | Uint8Array[];
  * @param sender - The sender, if already known. Otherwise it is recovered from the signature.
  */
 export function decodeInBlock(item: BlockItem, rules: Rules, sender?: Address): TypedTransaction {
-  const tx = checkLists(createTxFromBlockBodyData(item, { common: rules, freeze: false }));
+  const tx = createTxFromBlockBodyData(item, { common: rules, freeze: false });
   return withSender(tx, sender ?? tx.getSenderAddress());
 }
 

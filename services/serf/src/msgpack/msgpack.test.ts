@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { MalformedInput, Reader } from "@quorate/kernel";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import {
   bool,
@@ -138,8 +138,8 @@ const value: Pack<Value> = record<Value>({
   names: ["L", list(text) as Pack<string[]>],
 });
 
-test("values are decoded to themselves in both dialects", () => {
-  fc.assert(
+test("values are decoded to themselves in both dialects", async () => {
+  await fc.assert(
     fc.property(values, fc.constantFrom<Dialect>("old", "new"), (each, dialect) => {
       const written = packed(new PackWriter(dialect), value, each);
       const read = value.read(new Reader(written));
@@ -148,8 +148,8 @@ test("values are decoded to themselves in both dialects", () => {
   );
 });
 
-test("the end of a value is found in pieces of any size", () => {
-  fc.assert(
+test("the end of a value is found in pieces of any size", async () => {
+  await fc.assert(
     fc.property(values, fc.integer({ min: 1, max: 9 }), (each, step) => {
       const written = packed(modern, value, each);
       const scanner = new ValueScanner(0);
@@ -160,8 +160,8 @@ test("the end of a value is found in pieces of any size", () => {
   );
 });
 
-test("arbitrary bytes are decoded or malformed", () => {
-  fc.assert(
+test("arbitrary bytes are decoded or malformed", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (input) => {
       for (const pack of [sample, value]) {
         try {

@@ -15,9 +15,7 @@ import {
 } from "./primitives.ts";
 
 /** Name on the wire and type of each field of `T`. */
-export type PackFields<T> = {
-  readonly [K in keyof T]-?: readonly [name: string, pack: Pack<T[K]>];
-};
+export type PackFields<T> = { readonly [K in keyof T]-?: readonly [name: string, pack: Pack<T[K]>] };
 
 /**
  * Creates a codec for a Go struct, which is encoded as a map with its fields sorted by name. The decoder accepts any

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { MalformedInput } from "@quorate/kernel";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { addressOf, endpointOf } from "./address.ts";
 
@@ -16,9 +16,9 @@ test("an IPv4-mapped IPv6 address is an IPv4 address", () => {
   assert.equal(addressOf(endpointOf("[::ffff:10.0.0.1]:7946")), "10.0.0.1:7946");
 });
 
-test("each IPv6 address has one text", () => {
+test("each IPv6 address has one text", async () => {
   const sparse = fc.array(fc.oneof(fc.constant(0), fc.nat(255)), { minLength: 16, maxLength: 16 });
-  fc.assert(
+  await fc.assert(
     fc.property(sparse, fc.nat(0xffff), (bytes, port) => {
       const address = addressOf({ ip: Uint8Array.from(bytes), port });
       assert.equal(addressOf(endpointOf(address)), address);

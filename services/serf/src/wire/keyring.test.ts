@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createCipheriv } from "node:crypto";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { Keyring, KeyringError } from "./keyring.ts";
 
@@ -40,9 +40,9 @@ test("version 0 with padding is decrypted", () => {
   assert.deepEqual(Buffer.from(new Keyring([key(1)]).decrypt(encrypted)!), plain);
 });
 
-test("decryption of arbitrary bytes throws nothing", () => {
+test("decryption of arbitrary bytes throws nothing", async () => {
   const ring = new Keyring([key(1), key(2)]);
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 100 }), (input) => ring.decrypt(input) === undefined));
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 100 }), (input) => ring.decrypt(input) === undefined));
 });
 
 test("a cluster changes its key member by member: install, use, remove", () => {

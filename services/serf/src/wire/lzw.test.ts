@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { MalformedInput } from "@quorate/kernel";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { compress, decompress } from "./lzw.ts";
 
@@ -21,13 +21,13 @@ test("empty input is compressed to a clear and an end code", () => {
   assert.equal(decompress(compress(new Uint8Array(0)), { left: LIMIT }).length, 0);
 });
 
-test("decompression reverses compression", () => {
+test("decompression reverses compression", async () => {
   const repetitive = fc
     .array(fc.tuple(fc.uint8Array({ maxLength: 6 }), fc.nat(60)), { maxLength: 40 })
     .map((runs) =>
       Uint8Array.from(runs.flatMap(([run, times]) => Array.from({ length: times }, () => [...run]).flat())),
     );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 9000 }), repetitive), (input) => {
       assert.deepEqual(decompress(compress(input), { left: input.length }), Uint8Array.from(input));
     }),
@@ -51,12 +51,12 @@ test("expansion stops at the budget", () => {
   assert.equal(budget.left, 0, "the output counts although it is discarded");
 });
 
-test("damaged or truncated data throws MalformedInput", () => {
+test("damaged or truncated data throws MalformedInput", async () => {
   const whole = compress(Uint8Array.from({ length: 600 }, (_, i) => i % 7));
   for (let cut = 0; cut < whole.length; cut++) {
     assert.throws(() => decompress(whole.subarray(0, cut), { left: LIMIT }), MalformedInput);
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (input) => {
       try {
         decompress(input, { left: LIMIT });

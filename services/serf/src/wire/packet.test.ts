@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { type Packet, type Part, VERSIONS, type Versions } from "@quorate/gossip";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { Keyring } from "./keyring.ts";
 import { compressedMessage, decodePacket, encodePacket, type Fault, layersBytes } from "./packet.ts";
@@ -71,8 +71,8 @@ test("each type of part is decoded to itself, and partBytes is its length", () =
   }
 });
 
-test("packets are decoded to themselves with every combination of layers", () => {
-  fc.assert(
+test("packets are decoded to themselves with every combination of layers", async () => {
+  await fc.assert(
     fc.property(anyPacket, fc.boolean(), fc.boolean(), (packet, compress, encrypted) => {
       const keyring = encrypted ? new Keyring([key(1)]) : undefined;
       const opened = open(encodePacket(packet, { keyring, compress }), keyring);
@@ -147,14 +147,14 @@ test("all messages of a datagram together expand to 64 KiB at most", () => {
   assert.equal(faults.filter((fault) => fault === "compression").length, copies - 1);
 });
 
-test("arbitrary bytes and damaged packets cause faults, not exceptions", () => {
+test("arbitrary bytes and damaged packets cause faults, not exceptions", async () => {
   const ring = new Keyring([key(1)]);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
       for (const keyring of [undefined, ring]) open(bytes, keyring);
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       anyPacket,
       fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 5 }),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { find } from "./regular-expression.ts";
 
@@ -50,7 +50,7 @@ for (const expression of [
   });
 }
 
-test("an expression matches the same texts as on the host", () => {
+test("an expression matches the same texts as on the host", async () => {
   const leaf = fc.constantFrom("a", "b", ".", "[ab]", "[^a]", "\\w", "^", "$", "\\d");
   const { tree } = fc.letrec<{ tree: string }>((tie) => ({
     tree: fc.oneof(
@@ -64,7 +64,7 @@ test("an expression matches the same texts as on the host", () => {
     ),
   }));
   const text = fc.string({ unit: fc.constantFrom("a", "b", "1"), maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(tree, text, (expression, subject) => {
       assert.equal(find(expression, subject), new RegExp(expression).test(subject));
     }),

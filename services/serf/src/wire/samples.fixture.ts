@@ -1,7 +1,7 @@
 /** Messages of each type, and random ones. */
 
 import type { MemberRecord, Packet, Part, SerfMessage, SerfState, StreamMessage } from "@quorate/gossip";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
 const SOURCE = { name: "n1", address: "10.0.0.1:7946" };

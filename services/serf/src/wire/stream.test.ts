@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import type { StreamMessage } from "@quorate/gossip";
 import { MalformedInput } from "@quorate/kernel";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { Keyring } from "./keyring.ts";
 import { STREAM_MESSAGES } from "./samples.fixture.ts";
@@ -19,8 +19,8 @@ function unnumbered(message: StreamMessage): Unnumbered {
   return copy as Unnumbered;
 }
 
-test("each message is decoded to itself, with every combination of layers and in pieces of any size", () => {
-  fc.assert(
+test("each message is decoded to itself, with every combination of layers and in pieces of any size", async () => {
+  await fc.assert(
     fc.property(
       fc.constantFrom(...STREAM_MESSAGES),
       fc.constantFrom(...LAYERS),
@@ -84,7 +84,7 @@ test("a message that announces or exceeds the maximum length is rejected", () =>
   assert.throws(() => decoder.decode(text), /too large/);
 });
 
-test("arbitrary bytes are decoded, incomplete or malformed", () => {
+test("arbitrary bytes are decoded, incomplete or malformed", async () => {
   const attempt = (bytes: Uint8Array): void => {
     for (const keyring of [undefined, ring]) {
       try {
@@ -94,8 +94,8 @@ test("arbitrary bytes are decoded, incomplete or malformed", () => {
       }
     }
   };
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), attempt));
-  fc.assert(
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), attempt));
+  await fc.assert(
     fc.property(
       fc.constantFrom(...STREAM_MESSAGES),
       fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 }),

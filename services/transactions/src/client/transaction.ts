@@ -32,9 +32,7 @@ type BranchOf<T extends Type> = Awaited<ReturnType<Extract<OpenParticipant, { ty
 export type DistributedTransaction<
   Participants = unknown,
   Names extends keyof Participants = OrmName<Participants>,
-> = TransactionCalls & {
-  readonly [Name in Names]: HandleOf<Participants[Name]>;
-};
+> = TransactionCalls & { readonly [Name in Names]: HandleOf<Participants[Name]> };
 
 interface TransactionCalls {
   /**

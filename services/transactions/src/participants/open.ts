@@ -40,9 +40,7 @@ interface ParticipantTypes {
   readonly http: HttpParticipant;
 }
 
-const LOAD: {
-  readonly [T in ParticipantType]: (options: ParticipantOptions) => Promise<ParticipantTypes[T]>;
-} = {
+const LOAD: { readonly [T in ParticipantType]: (options: ParticipantOptions) => Promise<ParticipantTypes[T]> } = {
   postgres: async (options) => new (await import("./postgres.ts")).PostgresParticipant(options),
   mariadb: async (options) => new (await import("./mariadb.ts")).MariaDbParticipant(options),
   http: async (options) => new (await import("./http.ts")).HttpParticipant(options),

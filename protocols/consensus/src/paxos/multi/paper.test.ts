@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { initialConfiguration } from "../../membership/changes.ts";
 import { makeBallot } from "../ballot.ts";
@@ -182,9 +182,9 @@ test("paxos-M6: an acceptor acknowledges the slots before the first gap", () => 
   assert.equal(harness.lastTo("b", "accepted").index, 2);
 });
 
-test("paxos-M7: any prepare quorum meets any accept quorum, for every number of voters", () => {
+test("paxos-M7: any prepare quorum meets any accept quorum, for every number of voters", async () => {
   const size = fc.integer({ min: 1, max: 9 });
-  fc.assert(
+  await fc.assert(
     fc.property(size, size, size, (count, prepare, accept) => {
       const sizes = sizesAmong(count, { prepare, accept });
       assert.ok(sizes.prepare + sizes.accept > count, "any two have a node in common");
@@ -193,9 +193,9 @@ test("paxos-M7: any prepare quorum meets any accept quorum, for every number of 
   );
 });
 
-test("paxos-M7: an index counts as reached once enough voters have reached it", () => {
+test("paxos-M7: an index counts as reached once enough voters have reached it", async () => {
   const levels = fc.array(fc.nat(20), { minLength: 1, maxLength: 9 });
-  fc.assert(
+  await fc.assert(
     fc.property(levels, fc.integer({ min: 0, max: 9 }), (reached, accept) => {
       const voters = reached.map((_, i) => `n${i}`);
       const wanted = accept === 0 ? MAJORITIES : { prepare: 1, accept };

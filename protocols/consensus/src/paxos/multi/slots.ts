@@ -42,9 +42,7 @@ interface Accepted {
   readonly through: Index;
 }
 
-type Growing<R extends Run | LostRun> = {
-  -readonly [K in keyof R]: R[K] extends readonly Entry[] ? Entry[] : R[K];
-};
+type Growing<R extends Run | LostRun> = { -readonly [K in keyof R]: R[K] extends readonly Entry[] ? Entry[] : R[K] };
 
 /**
  * How far beyond the last chosen slot a value is still accepted. This bounds the memory for the empty slots in between.

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { type Codec, decode, encode } from "@quorate/kernel";
 
@@ -86,9 +86,9 @@ test("tags do not change", () => {
   );
 });
 
-test("messages and records of another protocol are refused", () => {
+test("messages and records of another protocol are refused", async () => {
   const foreign = (codec: Codec<never>, bytes: Uint8Array) => assert.throws(() => decode(codec, bytes), /unknown tag/);
-  fc.assert(
+  await fc.assert(
     fc.property(message, record, (m, r) => {
       foreign(raftMessages as Codec<never>, encode(messageCodec, m));
       foreign(raftRecords as Codec<never>, encode(recordCodec, r));

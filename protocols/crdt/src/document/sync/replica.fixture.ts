@@ -22,9 +22,7 @@ import { mergeUpdates } from "../wire/updates.ts";
 export type Roots = Readonly<Record<string, Root<object, unknown>>>;
 
 /** The replica's value, with each root as plain data. */
-export type RootValues<R extends Roots> = {
-  readonly [Name in keyof R]: ReturnType<R[Name]["read"]>;
-};
+export type RootValues<R extends Roots> = { readonly [Name in keyof R]: ReturnType<R[Name]["read"]> };
 
 /** The argument of `mutate`: the view of each root. */
 export type RootViews<R extends Roots> = {

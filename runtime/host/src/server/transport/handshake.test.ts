@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { decode, encode, MalformedInput } from "@quorate/kernel";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { answerCodec, type Hello, helloCodec, checkHello, MAGIC, NEWEST_VERSION, OLDEST_VERSION } from "./handshake.ts";
 
@@ -61,11 +61,11 @@ test("a node that has reached a foreign node is never given a reason to stop", (
   assert.equal(answerTo({}, "it is not issued to n2")?.reason, "certificate");
 });
 
-test("handshakes are decoded to themselves, and malformed ones are rejected", () => {
+test("handshakes are decoded to themselves, and malformed ones are rejected", async () => {
   assert.deepEqual(decode(helloCodec, encode(helloCodec, hello)), hello);
   const refused = { type: "refused", reason: "wrongNode", text: "no" } as const;
   assert.deepEqual(decode(answerCodec, encode(answerCodec, refused)), refused);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       for (const codec of [helloCodec, answerCodec]) {
         try {
