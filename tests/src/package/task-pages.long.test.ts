@@ -71,7 +71,7 @@ for (const page of [...CLIENT_PAGES, ...MESH_PAGES]) {
       t.after(() => cluster.close());
       installed.write("example.ts", programOf(page, code, output !== undefined));
       const endpoints = cluster.endpoints.join(",");
-      const program = installed.start(`MESH_PORT=0 QUORATE_ENDPOINTS=${endpoints} node example.ts`);
+      const program = installed.start(`env MESH_PORT=0 QUORATE_ENDPOINTS=${endpoints} node example.ts`);
       t.after(() => program.killed());
       if (output === undefined) {
         assert.equal(await program.ended(COMMAND_MS), 0, program.stdout + program.stderr);

@@ -43,7 +43,7 @@ test("a state that is damaged, of anvil or of another chain is refused", async (
   const { url } = await startNode(t, { chainId: 5 });
   const state = await viemClient((await startNode(t)).url).dumpState();
   const refusal = async (given: string) => (await call(url, "anvil_loadState", given)).error!.message;
-  assert.match(await refusal(state), /of chain 31337 .* this is chain 5/);
+  assert.match(await refusal(state), /belongs to chain 31337 .* this is chain 5/);
   assert.match(await refusal(state.slice(0, -2)), /damaged/);
   // This request is larger than a chain with validators would accept, but a development node must still read it.
   assert.match(await refusal(`0x1f8b${"00".repeat(3 << 20)}`), /states of anvil/);
