@@ -34,7 +34,7 @@ before(async () => {
 after(() => server.remove().then(() => installed.remove()));
 
 const node = (file: string, url: string, endpoints = url): string =>
-  `DATABASE_URL=${url} QUORATE_ENDPOINTS=${endpoints} node ${file}`;
+  `env DATABASE_URL=${url} QUORATE_ENDPOINTS=${endpoints} node ${file}`;
 
 for (const library of ["pg", "drizzle", "prisma"]) {
   test(`a transaction of ${library} commits only while its lock is held`, async () => {
