@@ -40,7 +40,7 @@ export function createBank(db, bug) {
 
 /** @param bug - `"new key"` gives each retry its own idempotency key. */
 export function createShop(bug) {
-  const bank = ky.create({ prefixUrl: "https://bank:8443", headers: { authorization: "Bearer shop" }, timeout: 2000 });
+  const bank = ky.create({ baseUrl: "https://bank:8443", headers: { authorization: "Bearer shop" }, timeout: 2000 });
   const app = new Hono().use(logger(), cors(), secureHeaders(), compress({ threshold: 0 }));
   app.onError((error, c) => (error instanceof HTTPException ? error.getResponse() : c.text(error.message, 502)));
   app.post("/login", async (c) => {

@@ -12,6 +12,7 @@
 import http from "node:http";
 import net from "node:net";
 import { performance } from "node:perf_hooks";
+import tls from "node:tls";
 
 import { messageOf } from "@quorate/kernel";
 
@@ -75,15 +76,27 @@ export function patchFetch(patches: Patches): void {
       const url = new URL(new URL(request.origin).origin + request.path);
       const port = Number(url.port || (url.protocol === "https:" ? 443 : 80));
       const host = route(process, url.hostname, port);
-      if (host !== undefined) {
-        const socket = attach(process, new net.Socket(), process.tcp.connect(host, port));
-        return dispatch(process, socket, url, request, handler as OldHandler | NewHandler);
-      }
       // undici's `MockAgent` is a fake, like a replaced `fetch`.
-      if ("disableNetConnect" in dispatcher) return original();
-      throw escape(process, "a socket", `fetch ${url.href}`);
+      if (host === undefined && "disableNetConnect" in dispatcher) return original();
+      const socket =
+        host === undefined
+          ? connectToFake(process, url, port)
+          : attach(process, new net.Socket(), process.tcp.connect(host, port));
+      return dispatch(process, socket, url, request, handler as OldHandler | NewHandler);
     });
   }
+}
+
+/**
+ * Opens a socket to an address that no simulated host has, because fakes such as msw and nock answer by intercepting
+ * sockets. If no fake does, the run fails before anything is sent: here for a name, and in `escapes.ts` for an IP
+ * address.
+ */
+function connectToFake(process: AppProcess, url: URL, port: number): net.Socket {
+  const lookup: net.LookupFunction = (_name, _options, callback) =>
+    callback(escape(process, "a socket", `fetch ${url.href}`), []);
+  const options = { host: url.hostname, port, lookup };
+  return url.protocol === "https:" ? tls.connect(options) : net.connect(options);
 }
 
 function dispatch(
@@ -97,8 +110,8 @@ function dispatch(
   const headers = {
     ...dispatched.headers,
     host: url.host,
-    // There is no TLS, so the server sees what it would see behind a proxy that terminates TLS.
-    ...(url.protocol === "https:" && { "x-forwarded-proto": "https" }),
+    // A simulated socket has no TLS, so the server sees what it would see behind a proxy that terminates TLS.
+    ...(url.protocol === "https:" && !("encrypted" in socket) && { "x-forwarded-proto": "https" }),
     ...(upgrade && { connection: "upgrade", upgrade }),
   };
   const request = new ClientRequest({ method, path, headers, createConnection: () => socket });

@@ -163,6 +163,19 @@ test("a connection to a real address is stopped before the operating system sees
   }
 });
 
+test("a fetch of a real address that no fake answers is stopped, even if the caller ignores the error", async () => {
+  for (const [url, call] of [
+    ["http://rates.example/eur", "fetch http://rates.example/eur"],
+    ["https://rates.example/eur", "fetch https://rates.example/eur"],
+    ["http://localhost:81/", "fetch http://localhost:81/"],
+    ["http://127.0.0.1:81/", "connect to port 81"],
+    ["https://127.0.0.1:81/", "connect to port 81"],
+  ] as const) {
+    const { message } = await failureOf(CALM, () => fetch(url).catch(() => {}));
+    assert.ok(message.includes(`through a socket (${call})`), message);
+  }
+});
+
 test("a server with allowHalfOpen can answer after its client has ended", () =>
   simulate(CALM, async ({ host }) => {
     const answer = (socket: net.Socket) => socket.resume().on("end", () => setTimeout(() => socket.end("late"), 100));

@@ -120,7 +120,7 @@ for (const [name, use] of Object.entries({
 
 test("msw answers what it mocks, and passes the rest to the simulated hosts", async (t) => {
   const server = setupServer(http.get("https://rates.example/eur", () => HttpResponse.json(1)));
-  server.listen({ onUnhandledRequest: "bypass" });
+  server.listen({ onUnhandledFrame: "bypass" });
   t.after(() => server.close());
   await run(
     async () => [
@@ -129,4 +129,21 @@ test("msw answers what it mocks, and passes the rest to the simulated hosts", as
     ],
     (results) => assert.deepEqual(results.flat(), [1, 1, 1, 1]),
   );
+});
+
+test("a request that msw passes on to a real address fails the run", async (t) => {
+  const server = setupServer();
+  server.listen({ onUnhandledFrame: "bypass" });
+  t.after(() => server.close());
+  for (const url of [
+    "http://rates.example/",
+    "https://rates.example/",
+    "http://127.0.0.1:81/",
+    "https://127.0.0.1:81/",
+  ]) {
+    await assert.rejects(
+      simulate({ seeds: 1 }, () => fetch(url).catch(() => {})),
+      /escaped the simulation through a socket/,
+    );
+  }
 });
