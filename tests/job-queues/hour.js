@@ -14,7 +14,7 @@ export const database = {
   url: process.env.DATABASE_URL,
   clock: "virtual",
   async setup(url) {
-    const boss = await new PgBoss(url).start();
+    const boss = await new PgBoss({ connectionString: url, supervise: false, schedule: false }).start();
     await boss.createQueue("jobs", { retryLimit: 5, retryDelay: 30, expireInSeconds: 60 });
     await boss.stop();
   },
