@@ -4,7 +4,7 @@ import { cpSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 
-import { peerFile } from "@quorate/testkit/peers/installed";
+import { peerFile, PEERS } from "@quorate/testkit/peers/installed";
 import { Program, type Variables } from "@quorate/testkit/programs";
 
 const CLONE = new URL("../../../", import.meta.url);
@@ -19,7 +19,7 @@ export class OrmProject {
 
   /** Starts a program. Its imports of `quorate` resolve to this clone. */
   start(args: readonly string[], variables: Variables = {}): Program {
-    const all = { ...variables, QUORATE_CLONE: CLONE.href, NODE_COMPILE_CACHE: "compiled" };
+    const all = { ...variables, QUORATE_CLONE: CLONE.href, QUORATE_PEERS_DIR: PEERS, NODE_COMPILE_CACHE: "compiled" };
     return new Program(process.execPath, ["--import=./resolve.js", ...args], all, { cwd: this.directory });
   }
 
