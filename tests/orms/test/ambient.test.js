@@ -60,6 +60,7 @@ async function withTypeOrmTransactional() {
     },
     conflict: () => repositories.orders.query(CONFLICT),
     insert: (name, id) => repositories[name].insert({ id }),
+    insertThrough: app.orders.insert,
     within,
     subscribers: { orders: app.orders.db.subscribers, stock: app.stock.db.subscribers },
     onRollback: hooked.runOnTransactionRollback,
@@ -166,6 +167,17 @@ for (const [title, { orms, insert, within, conflict, onCommit, onRollback }] of 
       await assertItems([1]);
     });
 
+    test("`outside` leaves a run that a hook of a decorated method has started", async () => {
+      const [transactions, hook] = [open(orms), Promise.withResolvers()];
+      const work = async () => {
+        for (const name of NAMES) await transactions.outside(() => insert(name, 1));
+        await both(2).then(fail);
+      };
+      await within("orders", "REQUIRED", () => onCommit(() => hook.resolve(transactions.run(work))));
+      await assert.rejects(hook.promise, FAILURE);
+      await assertItems([1]);
+    });
+
     test("runOnTransactionCommit sends no mail for an order that is rolled back", async () => {
       const mails = [];
       const place = (id) =>
@@ -182,16 +194,18 @@ for (const [title, { orms, insert, within, conflict, onCommit, onRollback }] of 
 }
 
 test("runOnTransactionCommit is told to use afterCommit for a transaction that is still ending, and that works", async (t) => {
-  const { orms, insert, onCommit, subscribers } = LIBRARIES["typeorm-transactional"];
+  const { orms, insert, insertThrough, onCommit, subscribers } = LIBRARIES["typeorm-transactional"];
   const [transactions, refusal] = [open(orms), Promise.withResolvers()];
   subscribers.orders.push({ afterTransactionCommit: () => refusal.promise });
   t.after(() => subscribers.orders.pop());
-  await transactions.run(async () => {
+  await transactions.run(async (tx) => {
     onCommit(() => transactions.afterCommit(() => insert("orders", 1)));
-    onCommit(() => refusal.resolve(insert("orders", 2).catch(String)));
+    // In a hook, a repository has left the transaction, so its write commits alone. The handle is still in it.
+    const write = () => insert("orders", 3).then(() => insertThrough(tx.orders, 2));
+    onCommit(() => refusal.resolve(write().catch(String)));
   });
   assert.match(await refusal.promise, /has ended.*afterCommit/);
-  await assertItems([1], []);
+  await assertItems([1, 3], []);
 });
 
 test("a before-commit hook's write to an earlier database joins the run, and `strict` refuses one to a later database", async (t) => {
