@@ -20,7 +20,7 @@ subtask(TASK_COMPILE_SOLIDITY_GET_SOLC_BUILD, async ({ solcVersion }) => ({
 const keys = process.env.QUORATE_KEYS?.split(",");
 
 module.exports = {
-  solidity: "0.8.30",
+  solidity: "0.8.39",
   // Blocks of some chains take long.
   mocha: { timeout: 200_000 },
   networks: { quorate: { url: process.env.QUORATE_URL ?? "", ...(keys && { accounts: keys }) } },
