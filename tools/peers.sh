@@ -18,7 +18,7 @@ declare -A recipes=(
   [bun]="from_npm bun@1.5.0"
   [chat]="from_project ../examples/chat $(git hash-object examples/chat/package.json)"
   [debian-host]="debian_system bookworm 26 dbus libpam-systemd openssh-server polkitd sudo systemd-container" # For the deployment guide.
-  [deno]="from_npm deno@2.9.6"
+  [deno]="from_npm deno@2.9.10"
   [earlier]="from_history $(tools/earlier-release.sh)"
   [editor]="from_project ../examples/editor $(git hash-object examples/editor/package.json)"
   [etcd]="from_debian_suite forky etcd-server etcd-client"
@@ -27,15 +27,15 @@ declare -A recipes=(
   [faketime]="from_debian_suite bookworm libfaketime" # Sets the clock of a database server.
   [flink]="jars_from_conda apache-flink-libraries=2.2.0 pyflink/lib"
   [frameworks]="from_npm @fastify/websocket@11.3.8 express@5 fastify@5 websocket-express@4 ws@8"
-  [graphile-worker]="from_npm graphile-worker@0.18.0" # For bench/.
+  [graphile-worker]="from_npm graphile-worker@0.18.1" # For bench/.
   [grpcurl]="from_conda grpcurl"
-  [guide-types]="from_npm @types/better-sqlite3@7 @types/express@5 @types/react@19" # For compiling the guides.
+  [guide-types]="from_npm @types/better-sqlite3@9 @types/express@5 @types/react@19" # For compiling the guides.
   [hardhat]="from_project hardhat $(git hash-object tests/hardhat/package.json)"
   [hashicorp-raft]="hashicorp_raft_from_source trixie $(git hash-object bench/hashicorp-raft/main.go)" # For bench/.
   [hashicorp-serf]="hashicorp_serf_from_source trixie $(git hash-object bench/hashicorp-serf/main.go)" # For bench/.
   [helm]="from_conda kubernetes-helm=4"
   [hocuspocus]="from_project hocuspocus $(git hash-object tests/hocuspocus/package.json)"
-  [hocuspocus-redis]="from_npm @hocuspocus/server@4.8.0 @hocuspocus/extension-database@4.7.0 @hocuspocus/extension-redis@4.7.0 pg@8.23.1 yjs@13.6.33" # For bench/.
+  [hocuspocus-redis]="from_npm @hocuspocus/server@4.11.0 @hocuspocus/extension-database@4.11.0 @hocuspocus/extension-redis@4.7.0 pg@8.23.1 yjs@13.6.33" # For bench/.
   [job-queues]="from_project job-queues $(git hash-object tests/job-queues/package.json)" # For simulate.
   [kubernetes]="from_conda kubernetes-server=1.34 kubernetes-client=1.34"
   [kubernetes-tests]="kubernetes_tests_from_source sid $(git hash-object tests/kubernetes/start_program.go)"
@@ -49,7 +49,7 @@ declare -A recipes=(
   [mysql-newest]="from_conda mysql-server=9.6"
   [mysql-oldest]="from_conda mysql-server=8.0.19"
   [nestjs]="from_project ../examples/nestjs $(git hash-object examples/nestjs/package.json)"
-  [nextjs]="from_npm next@16.5.3 react@19.3.1 react-dom@19.3.1"
+  [nextjs]="from_npm next@16.5.3 react@19.3.1 react-dom@19.3.1 typescript@7"
   [opentelemetry]="from_npm @opentelemetry/sdk-trace-node@2.12.2"
   [orms]="orms_from_project $(git hash-object tests/orms/{package.json,schema.prisma} | xargs)"
   [package-managers]="from_npm @yarnpkg/cli-dist@4.19.0 pnpm@12.31.0"
@@ -59,14 +59,14 @@ declare -A recipes=(
   [prometheus]="from_debian_suite bookworm prometheus"
   [rate-limit]="from_project ../examples/rate-limit $(git hash-object examples/rate-limit/package.json)"
   [redis]="from_conda redis-server=8.8"
-  [redis-adapter]="from_npm @socket.io/redis-adapter@8.3.0 ioredis@5 socket.io-adapter@2.5.9"
-  [redlock]="from_npm ioredis@5 redlock@5.0.0-beta.2" # For bench/.
+  [redis-adapter]="from_npm @socket.io/redis-adapter@8.3.0 ioredis@6 socket.io-adapter@2.5.9"
+  [redlock]="from_npm ioredis@6 redlock@5.0.0-beta.2" # For bench/.
   [services]="services_from_project $(git hash-object tests/services/{package.json,schema.prisma} | xargs)" # For simulate.
   [solidity]="from_project solidity $(git hash-object tests/solidity/package.json)"
   [spark]="jars_from_conda pyspark=4.1.2 pyspark/jars"
-  [sqlite]="compiled_from_npm better-sqlite3@12 $(node -p process.versions.modules)"
+  [sqlite]="from_npm better-sqlite3@13"
   [subsquid]="from_npm @subsquid/evm-processor@1.27.3"
-  [tools]="from_npm @arethetypeswrong/cli@0.18.5 jest@30.5.2 ts-jest@29 typescript@5 vite@8.4.6 vitest@5.1.2"
+  [tools]="from_npm @arethetypeswrong/cli@0.18.6 jest@30.5.2 ts-jest@29 typescript@6 vite@8.4.6 vitest@5.1.2" # ts-jest cannot use TypeScript 7.
   [trivy]="from_conda trivy=0.70" # Reads the package's bill of materials.
   [verrou]="from_npm @verrou/core@0.5.2 knex@3 pg@8.23.1" # For bench/.
   [windows]="windows_node_under_wine 26"
@@ -102,15 +102,6 @@ install_debian_packages() {
 }
 
 from_npm() { npm install --prefix . --no-package-lock --no-audit --no-fund --loglevel=error "$@"; }
-
-# Installs a native addon. It is compiled against the running Node's headers, so that nothing is downloaded from outside
-# the registry. Optimization is off, because tests do not need the speed and the compiler is several times faster
-# without it. The second argument is unused: it makes the recipe change, and so forces a rebuild, for another major
-# version of Node.
-compiled_from_npm() {
-  npm_config_build_from_source=true npm_config_nodedir=$(node -p 'path.resolve(process.execPath, "../..")') \
-    CFLAGS=-O0 CXXFLAGS=-O0 from_npm "$1"
-}
 
 # Installs the dependencies of a project in tests/. The second argument is unused: it makes the recipe change, and so
 # forces a reinstall, when the dependencies change.

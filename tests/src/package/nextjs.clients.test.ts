@@ -28,7 +28,7 @@ before(async () => {
   await installed.install();
   // Copy the packages, because Next.js follows no symbolic link that leaves the project.
   const packages = `${peerFile("nextjs", "node_modules")}/* ${ROOT}/node_modules/@lmdb`;
-  await installed.succeeds(`cp -r ${packages} ${peerFile("tools", "node_modules/typescript")} node_modules`);
+  await installed.succeeds(`cp -r ${packages} node_modules`);
   await installed.succeeds(`cp -r ${peerFile("guide-types", "node_modules")}/* node_modules`);
   const compilerOptions = { strict: true, module: "esnext", moduleResolution: "bundler", paths: { "@/*": ["./*"] } };
   installed.write("tsconfig.json", JSON.stringify({ compilerOptions }));
