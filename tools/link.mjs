@@ -50,7 +50,10 @@ function linkProjects(directory) {
     extends: path.relative(directory, "tsconfig.host.json"),
     compilerOptions: { rootDir: "src", outDir: "dist", tsBuildInfoFile: `dist/${name}.tsbuildinfo`, ...options },
   });
-  refer(`${directory}/tsconfig.json`, pathsOf(dependencies), { ...project("src"), include: ["src"], exclude: TESTS });
+  // The tests of whole clusters import modules and fixtures of any part by their paths, so all parts are built first.
+  const parts = directories.filter((each) => each !== "tests" && each !== "bench");
+  const needed = directory === "tests" ? parts.map((each) => `../${each}/tsconfig.test.json`) : pathsOf(dependencies);
+  refer(`${directory}/tsconfig.json`, needed, { ...project("src"), include: ["src"], exclude: TESTS });
   refer(
     `${directory}/tsconfig.test.json`,
     ["./tsconfig.json", ...pathsOf({ ...dependencies, ...devDependencies })],
