@@ -69,7 +69,7 @@ declare -A recipes=(
   [tools]="from_npm @arethetypeswrong/cli@0.18.6 jest@30.5.2 ts-jest@29 typescript@6 vite@8.4.6 vitest@5.1.2" # ts-jest cannot use TypeScript 7.
   [trivy]="from_conda trivy=0.70" # Reads the package's bill of materials.
   [verrou]="from_npm @verrou/core@0.5.2 knex@3 pg@8.23.1" # For bench/.
-  [windows]="windows_node_under_wine 26"
+  [windows]="windows_node_under_wine 22" # The newest build for Windows that we can install from conda-forge.
   [zookeeper]="zookeeper_from_debian_suite forky 4.1.2"
   [zookeeper-3.4]="from_debian_suite bullseye libzookeeper-java"
 )

@@ -1,5 +1,5 @@
 /**
- * Preloaded into Node under Wine, to make up for two ways in which Wine differs from Windows.
+ * Preloaded into Node under Wine, to make up for the ways in which that differs from a user's Windows.
  */
 import { realpathSync } from "node:fs";
 import { registerHooks } from "node:module";
@@ -15,6 +15,9 @@ registerHooks({
     return { ...found, url: pathToFileURL(realpathSync.native(fileURLToPath(found.url))).href };
   },
 });
+
+// We can install no Node 26 for Windows (see peers.sh), and the `quorate` command would refuse this older one.
+Object.defineProperty(process.versions, "node", { value: "26.0.0" });
 
 // Under Wine 8, a connection fails if TCP keepalive is switched on before it is established, and `fetch` does that.
 const setKeepAlive = Reflect.get(Socket.prototype, "setKeepAlive");

@@ -3,6 +3,13 @@
 
 import { useCompileCache } from "@quorate/server/compile-cache";
 
+// Package managers only warn of an older Node, on which a command could fail at any moment. Bun and Deno have their own
+// versions.
+if (Number.parseInt(process.versions.node, 10) < 26 && !("bun" in process.versions || "deno" in process.versions)) {
+  process.stderr.write(`Quorate needs Node 26 or newer; this is ${process.versions.node}.\n`);
+  process.exit(1);
+}
+
 // This has to come before the other modules are loaded.
 useCompileCache();
 
