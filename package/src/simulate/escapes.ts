@@ -98,8 +98,8 @@ export function patchEscapes(patches: Patches): void {
 export function checkResource(process: AppProcess, type: string, resource: object): void {
   if (type === "TCPWRAP" || type === "PIPEWRAP") {
     // Creating a socket is harmless, and fakes such as nock do so. They then replace these methods with their own.
-    const connect = (_request: unknown, _address: unknown, port: unknown): never => {
-      throw escape(process, "a socket", typeof port === "number" ? `connect to port ${port}` : "connect");
+    const connect = (_request: unknown, address: string, port: unknown): never => {
+      throw escape(process, "a socket", typeof port === "number" ? `connect to ${address}, port ${port}` : "connect");
     };
     unconnected.add(Object.assign(resource, { connect, connect6: connect }));
   }

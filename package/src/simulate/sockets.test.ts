@@ -159,7 +159,7 @@ test("a write to a real connection is an escape, but one to a socket that a fake
 test("a connection to a real address is stopped before the operating system sees it", async () => {
   for (const address of ["127.0.0.1", "::1"]) {
     const { message } = await failureOf(CALM, () => once(net.connect(1, address), "connect"));
-    assert.match(message, /through a socket \(connect to port 1\)/);
+    assert.ok(message.includes(`through a socket (connect to ${address}, port 1)`), message);
   }
 });
 
@@ -168,8 +168,8 @@ test("a fetch of a real address that no fake answers is stopped, even if the cal
     ["http://rates.example/eur", "fetch http://rates.example/eur"],
     ["https://rates.example/eur", "fetch https://rates.example/eur"],
     ["http://localhost:81/", "fetch http://localhost:81/"],
-    ["http://127.0.0.1:81/", "connect to port 81"],
-    ["https://127.0.0.1:81/", "connect to port 81"],
+    ["http://127.0.0.1:81/", "connect to 127.0.0.1, port 81"],
+    ["https://127.0.0.1:81/", "connect to 127.0.0.1, port 81"],
   ] as const) {
     const { message } = await failureOf(CALM, () => fetch(url).catch(() => {}));
     assert.ok(message.includes(`through a socket (${call})`), message);
