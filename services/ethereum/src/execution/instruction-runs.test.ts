@@ -74,3 +74,12 @@ test("the library analyses a contract once, and leaves a run of simple instructi
   assert.deepEqual(steps, ["PUSH0", "MCOPY", "PUSH1", "MLOAD", "PUSH0", "MCOPY", "PUSH1", "MLOAD"]);
   assert.equal(second.runState!.validJumps, first.runState!.validJumps);
 });
+
+// EthereumJS 10.1 skipped such a creation, so nodes with the two versions disagreed on the block.
+test("a creation whose code begins with 0xEF00 runs, fails, and uses up the gas that it was given", async () => {
+  const evm = await createEVM({ common: rules });
+  const code = hexToBytes("0x61ef0060f01b600052600260006000f0");
+  const { executionGasUsed, runState } = await evm.runCode({ code, gasLimit: 500_000n, block });
+  assert.deepEqual(runState!.stack.getStack(), [0n]);
+  assert.ok(executionGasUsed > 490_000n, `${executionGasUsed}`);
+});
