@@ -232,7 +232,3 @@ function onPostgres(peer) {
 function installSite() {
   execFileSync("npm", ["ci", "--prefix", "site", "--no-audit", "--no-fund", "--loglevel=error"], { stdio: "inherit" });
 }
-
-/**
- * Runs the package's tests on the Node of this peer. It also comes first on the PATH, for the commands that they start.
- */

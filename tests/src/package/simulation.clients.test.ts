@@ -1,4 +1,4 @@
-/** Tests `simulate` from the packed package: the guide in an empty folder, and each test runner and version of Node. */
+/** Tests `simulate` from the packed package: the guide in an empty folder, and each test runner. */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
