@@ -342,9 +342,10 @@ export function networkOf(address: string | undefined, isExact: boolean = false)
 function applyPartialTrust(server: TlsServer, { allowPartialTrustChain }: TlsOptions): void {
   if (allowPartialTrustChain !== true) return;
   const { context } = Reflect.get(server, "_sharedCreds") as {
-    readonly context: { readonly setAllowPartialTrustChain: () => void };
+    readonly context: { readonly setAllowPartialTrustChain?: () => void };
   };
-  context.setAllowPartialTrustChain();
+  // Bun and Deno lack this method.
+  context.setAllowPartialTrustChain?.();
 }
 
 function catchListeners(socket: Socket, fail: (error: unknown) => void): void {

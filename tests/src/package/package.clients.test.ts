@@ -51,6 +51,22 @@ for (const [runtime, command] of [
     );
     assert.equal(await installed.succeeds(`${command} tour.mjs`), "ended\n");
   });
+
+  test(`quorate etcd serves TLS on ${runtime}`, async (t) => {
+    const host = ownAddress();
+    const [url, folder] = [`https://${host}:2379`, `tls-${runtime}`];
+    await installed.succeeds(`mkdir ${folder} && cd ${folder} && npx quorate certs create n1=${host}`);
+    const [cert, key, ca] = ["cert", "key", "ca"].map((name) => `${folder}/certs/n1/${name}.pem`);
+    const node = installed.start(
+      `${command} node_modules/.bin/quorate etcd --data-dir ${folder}/data --listen-peer-urls http://${host}:2380` +
+        ` --listen-client-urls ${url} --advertise-client-urls ${url}` +
+        ` --cert-file ${cert} --key-file ${key} --trusted-ca-file ${ca} --client-cert-auth`,
+    );
+    t.after(() => node.kill());
+    const etcdctl = `${etcdProgram("etcdctl")} --endpoints ${url} --cert ${cert} --key ${key} --cacert ${ca}`;
+    const put = async () => (await installed.shell(`${etcdctl} put greeting hello`)).stdout === "OK\n";
+    await node.until("it accepts a write", put, COMMAND_MS);
+  });
 }
 
 const JEST = `node ${TOOLS}/jest/bin/jest.js --testTimeout=${COMMAND_MS}`;
