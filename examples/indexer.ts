@@ -1,6 +1,6 @@
 // Two indexers add up the payments to a shop while the chain forks. The naive one counts a payment twice.
 //
-//     npm install quorate viem @ethereumjs/vm@10 classic-level@3 secp256k1@5
+//     npm install quorate viem @ethereumjs/vm@^10.1.3 classic-level@3 secp256k1@5
 //     node indexer.ts
 
 import { Cluster } from "quorate/testing";

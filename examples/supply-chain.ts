@@ -2,7 +2,7 @@
 // the way, and anybody can still read the crate's whole history.
 // It needs local-cluster.ts in the same folder.
 //
-//     npm install quorate viem @ethereumjs/vm@10 classic-level@3 secp256k1@5
+//     npm install quorate viem @ethereumjs/vm@^10.1.3 classic-level@3 secp256k1@5
 //     node supply-chain.ts
 
 import {

@@ -26,11 +26,17 @@ test("a package is accepted from its oldest supported version up to the next maj
   assert.deepEqual(versions.filter(fits), ["8.21.0", "8.100.0"]);
 });
 
+test("the oldest supported version can be a patch release", (t) => {
+  const name = "@ethereumjs/vm";
+  const fits = (version: string) => packageFault([name], fileIn(t, INSTALLED, { [name]: version })) === undefined;
+  assert.deepEqual(["10.0.5", "10.1.1", "10.1.3", "10.2.0"].filter(fits), ["10.1.3", "10.2.0"]);
+});
+
 test("the message names the version found, the version needed and the command", (t) => {
   const from = fileIn(t, INSTALLED, { pg: "8.20.0", "@ethereumjs/util": "10.2.0" });
   assert.equal(
     packageFault(["pg", "@ethereumjs/util", "@ethereumjs/vm"], from),
-    "pg 8.20.0 is installed, but Quorate needs ^8.21; @ethereumjs/vm is not installed: npm install pg@^8.21 @ethereumjs/vm@10",
+    "pg 8.20.0 is installed, but Quorate needs ^8.21; @ethereumjs/vm is not installed: npm install pg@^8.21 @ethereumjs/vm@^10.1.3",
   );
 });
 

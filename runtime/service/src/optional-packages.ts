@@ -25,7 +25,8 @@ export const OPTIONAL_PACKAGES = {
   // Earlier releases accept a list in place of a string in an access list.
   "@ethereumjs/tx": "10.2",
   "@ethereumjs/util": "10.2",
-  "@ethereumjs/vm": "10",
+  // Releases up to 10.1.1 fail at SELFDESTRUCT with this version of the EVM.
+  "@ethereumjs/vm": "10.1.3",
   "classic-level": "3",
   secp256k1: "5",
   "socket.io": "4.8",
@@ -62,9 +63,9 @@ export function installCommand(names: readonly OptionalPackage[]): string {
 }
 
 function fits(version: string, least: string): boolean {
-  const [major, minor = 0] = version.split(".").map(Number);
-  const [minMajor, minMinor = 0] = least.split(".").map(Number);
-  return major === minMajor && minor >= minMinor;
+  const [major, minor = 0, patch = 0] = version.split(".").map((part) => Number.parseInt(part, 10));
+  const [minMajor, minMinor = 0, minPatch = 0] = least.split(".").map(Number);
+  return major === minMajor && (minor === minMinor ? patch >= minPatch : minor > minMinor);
 }
 
 /** Reads a package's version from its manifest, which `require` cannot load if the package does not export it. */

@@ -161,7 +161,7 @@ test("a cluster runs from the package", async (t) => {
   const { stderr } = await installed.shell(
     "npx quorate serve --name n1 --data-dir eth --port-base 0 --services ethereum",
   );
-  assert.match(stderr, /ethereum needs other packages: .*: npm install .*@ethereumjs\/vm@10 classic-level/);
+  assert.match(stderr, /ethereum needs other packages: .*: npm install .*@ethereumjs\/vm@\^10\.1\.3 classic-level/);
 });
 
 test("types and values are the same for every kind of module", async () => {
