@@ -25,7 +25,7 @@ export const OPTIONAL_PACKAGES = {
   // Earlier releases accept a list in place of a string in an access list.
   "@ethereumjs/tx": "10.2",
   "@ethereumjs/util": "10.2",
-  // Releases up to 10.1.1 fail at SELFDESTRUCT with this version of the EVM.
+  // Together with `@ethereumjs/evm` 10.2, releases up to 10.1.1 throw when a contract executes SELFDESTRUCT.
   "@ethereumjs/vm": "10.1.3",
   "classic-level": "3",
   secp256k1: "5",

@@ -210,7 +210,7 @@ test("with the guide's banner, a bundle that is an ES module can use the clients
     `import { Chubby } from "quorate/chubby";
     import { Mesh } from "quorate/mesh";
     ${STORE_A_DOCUMENT}
-    // The client would fall back on this class, and so hide that it cannot load ws.
+    // Without ws, the client would use the global WebSocket, and this test would pass although ws cannot be loaded.
     delete globalThis.WebSocket;
     await storeDocument("http://" + process.argv[2]);
     const cell = new Chubby({ endpoints: [process.argv[2]] });
