@@ -58,8 +58,10 @@ test("npm etcd3 gets every old change, though its connection breaks between them
   withCluster({}, async (cluster) => {
     const count = 5000;
     const writer = new Etcd3({ hosts: `http://${cluster.etcd("n1")}` });
-    const writes = Array.from({ length: count }, (_, i) => writer.put(`old/${i}`).value("x"));
-    await Promise.all(writes);
+    // Write in batches, because Node's HTTP/2 client closes its connection if 5,000 calls wait to be sent.
+    for (let first = 0; first < count; first += 1000) {
+      await Promise.all(Array.from({ length: 1000 }, (_, i) => writer.put(`old/${first + i}`).value("x")));
+    }
     writer.close();
     const proxy = await breaking(cluster.etcd("n1"), 100_000);
     const client = new Etcd3({ hosts: proxy.url });
