@@ -15,11 +15,6 @@ import type { Log } from "@quorate/net/log";
 const hooks = (globalThis as { readonly process?: Partial<NodeJS.Process> }).process?.getBuiltinModule?.(
   "node:async_hooks",
 );
-/**
- * The names of the symbols under which a resource keeps its context. Node uses the first only with the option
- * `--no-async-context-frame`.
- */
-const CONTEXT_KEYS = new Set<unknown>(["kResourceStore", "context_frame"]);
 const empty = hooks && emptyResource();
 
 /**
@@ -87,13 +82,13 @@ function newResource(): AsyncResource {
 
 /**
  * A new resource inherits the context in which this file is loaded. That is usually empty, but a framework may load a
- * route's modules during its first request. Node has no call that clears a context, so we clear the resource's own
- * fields.
+ * route's modules during its first request. Node has no call that clears a context, so we clear the symbols under which
+ * the resource keeps it. Their names depend on Node's version and options, so we clear all except the numeric ids.
  */
 function emptyResource(): AsyncResource {
   const resource = newResource();
   for (const key of Object.getOwnPropertySymbols(resource)) {
-    if (CONTEXT_KEYS.has(key.description)) Reflect.set(resource, key, undefined);
+    if (typeof Reflect.get(resource, key) !== "number") Reflect.set(resource, key, undefined);
   }
   return resource;
 }
