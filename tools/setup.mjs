@@ -12,7 +12,8 @@
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { constants } from "node:os";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 
@@ -27,6 +28,10 @@ if (Number.parseInt(process.versions.node, 10) < 26) {
   console.error(`Quorate needs Node 26 or newer; this is ${process.versions.node}.`);
   process.exit(1);
 }
+
+// Exit in the ordinary way after Ctrl-C, so that `run` can end its command.
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
+  process.on(signal, () => process.exit(128 + constants.signals[signal]));
 
 const isProduct = process.argv.includes("--product");
 await install();
@@ -47,6 +52,8 @@ async function install() {
     ? ["--omit=dev", "--workspace=apps", "--workspace=package", "--include-workspace-root"]
     : ["--include=dev"];
   const quiet = ["--prefer-offline", "--no-audit", "--no-fund", "--loglevel=error"];
+  // An interrupted installation may leave any package incomplete. Without the stamp, the next one starts from scratch.
+  rmSync(stamp, { force: true });
   await step("Installing dependencies", () => run("npm", [...command, ...scope, ...quiet], () => {}));
   writeFileSync(stamp, wanted);
 }
@@ -78,6 +85,8 @@ async function step(title, work) {
 async function run(command, args, onLine) {
   const shell = process.platform === "win32" && command === "npm";
   const child = spawn(command, args, { stdio: ["ignore", "pipe", "inherit"], shell });
+  // After Ctrl-C, npm would go on in the background and then undo its work, even under a new installation.
+  process.on("exit", () => child.kill("SIGKILL"));
   createInterface({ input: child.stdout }).on("line", onLine);
   const [status] = await once(child, "close");
   if (status !== 0) process.exit(status ?? 1);

@@ -31,7 +31,7 @@ const STEPS = {
     title: "Gossip: three agents watch each other",
     example: "failure-alerts.ts",
     broke: "We killed one of three agents, which could tell nobody.",
-    held: "The other two detected the failure by their probes, without any central server.",
+    held: "The survivors probe each other, so the monitor learned of the failure without any central server.",
   },
   "two-phase-commit": {
     title: "Two-phase commit: three banks move money",
@@ -101,6 +101,8 @@ process.on("exit", () => {
 });
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
   process.on(signal, () => process.exit(128 + os.constants.signals[signal]));
+// The reader of our output has gone, as in `npm run tour | head`.
+process.stdout.on("error", () => process.exit(1));
 
 const failed = [];
 for (const [i, name] of names.entries()) {

@@ -1,6 +1,7 @@
 /** Checks the runner of `npm run tour`. The whole tour runs in clone.clients.test.ts. */
 
 import assert from "node:assert/strict";
+import { hash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
@@ -29,6 +30,24 @@ function processesIn(folder: string): readonly string[] {
   });
 }
 
+/** Copies some of the repository's files into an empty folder, each changed by `edit`, and returns that folder. */
+function copyOf(t: TestContext, files: readonly string[], edit = (text: string) => text): string {
+  const root = temporaryDirectory(t);
+  for (const file of files) {
+    fs.mkdirSync(path.dirname(path.join(root, file)), { recursive: true });
+    fs.writeFileSync(path.join(root, file), edit(fs.readFileSync(path.join(ROOT, file), "utf8")));
+  }
+  return root;
+}
+
+/** Runs the tour's step on vector clocks after replacing a text in its example. */
+function runBrokenStep(t: TestContext, text: string, replacement: string) {
+  const files = ["package.json", "tools/tour.mjs", "examples/file-conflicts.ts"];
+  const root = copyOf(t, files, (content) => content.replace(text, replacement));
+  fs.symlinkSync(path.join(ROOT, "node_modules"), path.join(root, "node_modules"));
+  return startTour(t, "vector-clocks", root).tour.complete("", COMMAND_MS);
+}
+
 test("one step runs alone, and leaves no file", async (t) => {
   const { tour, folder } = startTour(t, "paxos");
   const { status, stdout } = await tour.complete("", COMMAND_MS);
@@ -46,17 +65,39 @@ test("Ctrl-C leaves no process and no file", { skip: process.platform !== "linux
   assert.deepEqual(fs.readdirSync(folder), []);
 });
 
+test(
+  "Ctrl-C ends an installation, and the next one starts again",
+  { skip: process.platform !== "linux" },
+  async (t) => {
+    const root = copyOf(t, ["package-lock.json", "tools/setup.mjs", "tools/build.mjs", "tools/workspaces.mjs"]);
+    // Like the real npm, this stand-in goes on after Ctrl-C.
+    fs.writeFileSync(path.join(root, "npm"), "#!/bin/sh\ntrap '' INT\necho npm $1 >&2\nexec sleep 600\n", {
+      mode: 0o755,
+    });
+    const lockHash = hash("sha256", fs.readFileSync(path.join(root, "package-lock.json")));
+    fs.mkdirSync(path.join(root, "node_modules"));
+    // This is what `npm start` leaves behind, so the first installation only adds the missing packages.
+    fs.writeFileSync(path.join(root, "node_modules/.quorate-setup"), `${lockHash} product`);
+    for (const command of ["npm install", "npm ci"]) {
+      const variables = { PATH: `${root}:${process.env["PATH"]}` };
+      const setup = new Program(process.execPath, [path.join(root, "tools/setup.mjs"), "--examples"], variables);
+      await setup.until(`${command} runs`, () => setup.stderr.includes(command));
+      assert.equal(await setup.interrupt(), 130);
+      await until("all processes have ended", () => processesIn(root).length === 0);
+    }
+  },
+);
+
 test("the tour fails if an example prints something else than its last comment says", async (t) => {
-  const root = temporaryDirectory(t);
-  for (const file of ["package.json", "tools/tour.mjs", "examples/file-conflicts.ts"]) {
-    const text = fs.readFileSync(path.join(ROOT, file), "utf8");
-    fs.mkdirSync(path.dirname(path.join(root, file)), { recursive: true });
-    fs.writeFileSync(path.join(root, file), text.replace('order === "concurrent"', "false"));
-  }
-  fs.symlinkSync(path.join(ROOT, "node_modules"), path.join(root, "node_modules"));
-  const { status, stdout } = await startTour(t, "vector-clocks", root).tour.complete("", COMMAND_MS);
+  const { status, stdout } = await runBrokenStep(t, 'order === "concurrent"', "false");
   assert.equal(status, 1);
   assert.match(stdout, /FAILED: the example ended with status 0[^]*Failed: vector-clocks/);
+});
+
+test("the tour fails if an example prints the right lines, but ends with an error", async (t) => {
+  const { status, stdout } = await runBrokenStep(t, "\n\n// Prints:", "\nprocess.exitCode = 3;\n// Prints:");
+  assert.equal(status, 1);
+  assert.match(stdout, /FAILED: the example ended with status 3/);
 });
 
 test("an unknown step is refused, and the error lists the steps", async (t) => {
