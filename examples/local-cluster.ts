@@ -2,7 +2,7 @@
 // kill.
 
 import { spawn } from "node:child_process";
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
@@ -22,23 +22,26 @@ export async function startCluster(...flags: string[]) {
   const exited = once(up, "exit");
   process.on("exit", () => up.kill());
 
+  const kills = new EventEmitter();
   const nodes = await new Promise<LocalNode[]>((resolve, reject) => {
     createInterface(up.stdout).on("line", (line) => {
       const report = JSON.parse(line);
       if (report.event === "ready") resolve(report.nodes);
+      if (report.event === "exited" && report.signal === "SIGKILL") kills.emit(report.name);
     });
     void exited.then(() => reject(new Error("the cluster has not started")));
   });
 
-  /** Kills a node as `kill -9` does, so that it can neither save anything nor say goodbye. */
-  const kill = (name: string) => {
+  /** Kills a node as `kill -9` does, so that it can neither save anything nor say goodbye. Waits until it is gone. */
+  const kill = async (name: string) => {
     const node = nodes.find((each) => each.name === name);
     if (node === undefined) throw new Error(`there is no node ${name}`);
     process.kill(node.pid, "SIGKILL");
+    await once(kills, name, { signal: AbortSignal.timeout(30_000) });
   };
   const killLeader = async () => {
     const status = JSON.parse(await (await fetch(`http://${nodes[0]?.http}/status`)).text());
-    kill(status.groups[0].leader);
+    await kill(status.groups[0].leader);
   };
   const close = async () => {
     up.kill();

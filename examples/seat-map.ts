@@ -91,7 +91,9 @@ async function demonstrate(protocol: Settings["protocol"]) {
   await leader.kill();
   console.log("  the leader is killed");
   console.log(`  Bob asks for 12A: ${(await survivor.book("12A", "Bob")).result}`);
-  console.log(`  ${(await survivor.book("12B", "Bob")).result}`);
+  const last = await survivor.book("12B", "Bob");
+  console.log(`  ${last.result}`);
+  assert.notEqual(last.leader, first.leader);
 
   await Promise.all(replicas.map(({ kill }) => kill()));
   fs.rmSync(folder, { recursive: true });

@@ -87,7 +87,7 @@ const CRATE = 42n;
 await handOn(CRATE, farm, carrier);
 await handOn(43n, farm, roaster);
 
-cluster.kill(farm.node);
+await cluster.kill(farm.node);
 console.log("the farm's validator was killed");
 await handOn(CRATE, carrier, roaster);
 await handOn(CRATE, roaster, shop);

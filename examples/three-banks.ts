@@ -16,13 +16,10 @@ import { commitCodecs, PaxosCommit, ThreePhaseCommit, TwoPhaseCommit } from "quo
 import { run } from "quorate/process";
 
 const BANKS = ["north", "east", "south"];
-// The other banks can take over only when the time for voting is up, so a short one speeds up the example. In
-// two-phase commit only the coordinator acts on that timeout, and a long one keeps it from aborting before it is
-// killed.
 const PROTOCOLS = {
-  "two-phase commit": () => new TwoPhaseCommit({ voteMs: 60_000 }),
-  "three-phase commit": () => new ThreePhaseCommit({ voteMs: 1500 }),
-  "Paxos Commit": () => new PaxosCommit({ voteMs: 1500, acceptors: BANKS }),
+  "two-phase commit": (voteMs: number) => new TwoPhaseCommit({ voteMs }),
+  "three-phase commit": (voteMs: number) => new ThreePhaseCommit({ voteMs }),
+  "Paxos Commit": (voteMs: number) => new PaxosCommit({ voteMs, acceptors: BANKS }),
 };
 
 interface Settings {
@@ -30,6 +27,8 @@ interface Settings {
   name: string;
   members: Record<string, string>;
   folder: string;
+  /** How long this bank waits for the votes on a transfer. */
+  voteMs: number;
 }
 
 /** An account is locked while it has a prepared transfer, which is an amount under a transaction's name. */
@@ -45,7 +44,7 @@ type Order =
   | { type: "commit"; tx: string };
 
 /** A bank's process. A file stands in for its database. */
-async function runBank({ protocol, name, members, folder }: Settings) {
+async function runBank({ protocol, name, members, folder, voteMs }: Settings) {
   const file = path.join(folder, `${name}.json`);
   const account: Account = fs.existsSync(file)
     ? JSON.parse(fs.readFileSync(file, "utf8"))
@@ -61,7 +60,7 @@ async function runBank({ protocol, name, members, folder }: Settings) {
     name,
     members,
     dataDir: path.join(folder, name),
-    process: PROTOCOLS[protocol](),
+    process: PROTOCOLS[protocol](voteMs),
     codecs: commitCodecs,
     async onOutput(output) {
       const { tx } = output;
@@ -150,8 +149,10 @@ async function freeAddresses() {
 
 async function demonstrate(protocol: Settings["protocol"]) {
   const [members, folder] = [await freeAddresses(), fs.mkdtempSync(path.join(os.tmpdir(), "three-banks-"))];
-  const start = (name: string) => startBank({ protocol, name, members, folder });
-  const [north, ...others] = await Promise.all([start("north"), start("east"), start("south")]);
+  // The other banks can take over only when the time for voting is up, so a short time speeds up the example. The
+  // coordinator gets a long one, which keeps it from aborting the transfer by itself before it is killed.
+  const start = (name: string, voteMs = 1500) => startBank({ protocol, name, members, folder, voteMs });
+  const [north, ...others] = await Promise.all([start("north", 60_000), start("east"), start("south")]);
   let banks = [north, ...others];
   console.log(protocol);
 
@@ -164,8 +165,8 @@ async function demonstrate(protocol: Settings["protocol"]) {
 
   await beginTransfer(north, others, true);
   await north.kill();
-  // Two-phase commit would wait for ever, so give up on it soon.
-  const locked = await lockedAfter(protocol === "two-phase commit" ? 3000 : 60_000, others);
+  // Two-phase commit would wait for ever, so give up on it once the others would have finished.
+  const locked = await lockedAfter(protocol === "two-phase commit" ? 4000 : 60_000, others);
   console.log(`  the coordinator is killed during the next one: ${locked} accounts stay locked`);
 
   banks = [await start("north"), ...others];
