@@ -4,7 +4,7 @@ title: Quorate
 titleTemplate: Locks, leader election and shared data for TypeScript
 hero:
   text: Run on many machines, and survive their failures
-  tagline: Distributed locks, leader election, transactions and shared data for TypeScript, on your PostgreSQL or on a cluster.
+  tagline: Distributed locks, cron jobs, transactions and shared data for TypeScript, on your PostgreSQL or on a cluster.
   actions:
     - { theme: brand, text: Get started, link: /start/package }
     - { theme: alt, text: Find your task, link: /start/which-protocol }

@@ -34,8 +34,15 @@ test("the README's code runs on the README's cluster, and prints what its commen
   assert.ok(examples.length >= 3);
   for (const code of examples) {
     installed.write("example.ts", code);
-    const output = await installed.succeeds(`QUORATE_ENDPOINTS=${etcd} node example.ts`);
-    const stated = Array.from(code.matchAll(/console\.log.*; \/\/ (.*\n)/g), ([, line]) => line);
+    const line = `env QUORATE_ENDPOINTS=${etcd} node example.ts`;
+    if (code.includes("q.every")) {
+      // A cron job never ends by itself.
+      const job = installed.start(line);
+      await job.prints(/^cleaning up$/m, COMMAND_MS).finally(() => job.interrupt());
+      continue;
+    }
+    const output = await installed.succeeds(line);
+    const stated = Array.from(code.matchAll(/console\.log.*; \/\/ (.*\n)/g), ([, comment]) => comment);
     if (stated.length > 0) assert.equal(output, stated.join(""));
     else assert.match(output, /pass 1/);
   }

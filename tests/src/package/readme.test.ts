@@ -13,7 +13,11 @@ test("the README's evidence agrees with the pages that it cites", () => {
       /Of (\d+) cells, Quorate does better in (\d+), .*? worse in (\d+)/,
       "Of [$1 cases](docs/reference/faults.md), Quorate does better in $2, and worse in $3.",
     ],
-    ["reference/etcd-compatibility", /Of the (\d+) tests, (\d+) pass/, "[$2 of etcd 3.4's $1 end-to-end tests]"],
+    [
+      "reference/etcd-compatibility",
+      /Of the (\d+) tests, (\d+) pass/,
+      "[$2 of etcd 3.4's $1 end-to-end tests for the v3 API]",
+    ],
     ["guides/ethereum", /passes (\d+) of the (\d+) \[public/, "[$1 of Ethereum's $2 JSON-RPC tests]"],
     ["internals/protocols/gossip", /([\d,]+) real members form one cluster/, "[$1 real members]"],
   ];
@@ -24,7 +28,9 @@ test("the README's evidence agrees with the pages that it cites", () => {
   }
 });
 
-test("both READMEs call the same parts stable", () => {
-  const [sentences] = /A _stable_ part.*? are stable\./.exec(read("README.md"))!;
-  assert.ok(read("package/README.md").includes(sentences));
+test("both READMEs have the same description, cron job and stable parts", () => {
+  for (const passage of [/Quorate is a .*? ZooKeeper\./, /await q\.every[^`]*/, /A _stable_ part.*? are stable\./]) {
+    const [text] = passage.exec(read("README.md"))!;
+    assert.ok(read("package/README.md").includes(text), text);
+  }
 });
