@@ -19,7 +19,9 @@ function peakYoungMegabytes(setUp: string): number {
       peak = Math.max(peak, getHeapSpaceStatistics().find((space) => space.space_name === "new_space").space_size);
     }
     console.log(String(peak >> 20));`;
-  return Number(execFileSync(process.execPath, ["--input-type=module", "--eval", program], { encoding: "utf8" }));
+  // With pretenuring, V8 may learn that these objects survive, and allocate them directly in the old generation.
+  const flags = ["--no-allocation-site-pretenuring", "--input-type=module"];
+  return Number(execFileSync(process.execPath, [...flags, "--eval", program], { encoding: "utf8" }));
 }
 
 // The limit depends on a flag of V8, which a new version of Node may ignore.
