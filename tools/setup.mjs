@@ -15,6 +15,7 @@ import { once } from "node:events";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { constants } from "node:os";
 import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
 import { build, isBuilt } from "./build.mjs";
@@ -34,9 +35,36 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
   process.on(signal, () => process.exit(128 + constants.signals[signal]));
 
 const isProduct = process.argv.includes("--product");
+const lock = await lockClone();
 await install();
 if (!isBuilt()) await step("Building the package", build);
+lock.close();
 if (!isProduct && !process.argv.includes("--examples")) await compile();
+
+/**
+ * Waits until no other command is installing or building in this clone, because each would delete the other's files.
+ * Node has no file locks of its own, so we use SQLite's, which the system releases however this process ends.
+ */
+async function lockClone() {
+  // The module is loaded only now, so that an older Node gets our message about its version.
+  const { DatabaseSync } = await import("node:sqlite");
+  const database = new DatabaseSync(".quorate-setup.lock");
+  const tryLock = () => {
+    try {
+      database.exec("PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE");
+      return true;
+    } catch (error) {
+      if (error.errstr === "database is locked") return false;
+      throw error;
+    }
+  };
+  if (!tryLock()) {
+    await step("Waiting for another command that is preparing this clone", async () => {
+      while (!tryLock()) await sleep(200);
+    });
+  }
+  return database;
+}
 
 async function install() {
   const stamp = "node_modules/.quorate-setup";
@@ -52,7 +80,8 @@ async function install() {
     ? ["--omit=dev", "--workspace=apps", "--workspace=package", "--include-workspace-root"]
     : ["--include=dev"];
   const quiet = ["--prefer-offline", "--no-audit", "--no-fund", "--loglevel=error"];
-  // An interrupted installation may leave any package incomplete. Without the stamp, the next one starts from scratch.
+  // An interrupted installation may leave any package incomplete. Without the stamp, the next one starts from scratch,
+  // even if that disturbs a running cluster.
   rmSync(stamp, { force: true });
   await step("Installing dependencies", () => run("npm", [...command, ...scope, ...quiet], () => {}));
   writeFileSync(stamp, wanted);

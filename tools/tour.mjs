@@ -101,8 +101,6 @@ process.on("exit", () => {
 });
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
   process.on(signal, () => process.exit(128 + os.constants.signals[signal]));
-// The reader of our output has gone, as in `npm run tour | head`.
-process.stdout.on("error", () => process.exit(1));
 
 const failed = [];
 for (const [i, name] of names.entries()) {

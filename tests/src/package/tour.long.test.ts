@@ -12,6 +12,8 @@ import { until } from "@quorate/testkit/wait";
 
 import { COMMAND_MS, ROOT } from "./installed-package.ts";
 
+const NEEDS_PROC = { skip: process.platform !== "linux" && "only Linux lists processes in /proc" };
+
 function startTour(t: TestContext, step: string, root = ROOT) {
   const folder = temporaryDirectory(t);
   const tour = new Program(process.execPath, [path.join(root, "tools/tour.mjs"), step], { TMPDIR: folder });
@@ -56,7 +58,7 @@ test("one step runs alone, and leaves no file", async (t) => {
   assert.deepEqual(fs.readdirSync(folder), []);
 });
 
-test("Ctrl-C leaves no process and no file", { skip: process.platform !== "linux" }, async (t) => {
+test("Ctrl-C leaves no process and no file", NEEDS_PROC, async (t) => {
   const { tour, folder } = startTour(t, "blockchains");
   await until("the validators run", () => processesIn(folder).length >= 7);
   process.kill(tour.pid, "SIGINT");
@@ -65,28 +67,28 @@ test("Ctrl-C leaves no process and no file", { skip: process.platform !== "linux
   assert.deepEqual(fs.readdirSync(folder), []);
 });
 
-test(
-  "Ctrl-C ends an installation, and the next one starts again",
-  { skip: process.platform !== "linux" },
-  async (t) => {
-    const root = copyOf(t, ["package-lock.json", "tools/setup.mjs", "tools/build.mjs", "tools/workspaces.mjs"]);
-    // Like the real npm, this stand-in goes on after Ctrl-C.
-    fs.writeFileSync(path.join(root, "npm"), "#!/bin/sh\ntrap '' INT\necho npm $1 >&2\nexec sleep 600\n", {
-      mode: 0o755,
-    });
-    const lockHash = hash("sha256", fs.readFileSync(path.join(root, "package-lock.json")));
-    fs.mkdirSync(path.join(root, "node_modules"));
-    // This is what `npm start` leaves behind, so the first installation only adds the missing packages.
-    fs.writeFileSync(path.join(root, "node_modules/.quorate-setup"), `${lockHash} product`);
-    for (const command of ["npm install", "npm ci"]) {
-      const variables = { PATH: `${root}:${process.env["PATH"]}` };
-      const setup = new Program(process.execPath, [path.join(root, "tools/setup.mjs"), "--examples"], variables);
-      await setup.until(`${command} runs`, () => setup.stderr.includes(command));
-      assert.equal(await setup.interrupt(), 130);
-      await until("all processes have ended", () => processesIn(root).length === 0);
-    }
-  },
-);
+test("an installation waits for another, which Ctrl-C ends at once", NEEDS_PROC, async (t) => {
+  const root = copyOf(t, ["package-lock.json", "tools/setup.mjs", "tools/build.mjs", "tools/workspaces.mjs"]);
+  // Like the real npm, this stand-in goes on after Ctrl-C.
+  const npm = "#!/bin/sh\ntrap '' INT\necho npm $1 >&2\nexec sleep 600\n";
+  fs.writeFileSync(path.join(root, "npm"), npm, { mode: 0o755 });
+  // This is what `npm start` leaves behind, so the first installation only adds the missing packages.
+  const lockHash = hash("sha256", fs.readFileSync(path.join(root, "package-lock.json")));
+  fs.mkdirSync(path.join(root, "node_modules"));
+  fs.writeFileSync(path.join(root, "node_modules/.quorate-setup"), `${lockHash} product`);
+  const variables = { PATH: `${root}:${process.env["PATH"]}` };
+  const start = () => new Program(process.execPath, [path.join(root, "tools/setup.mjs"), "--examples"], variables);
+
+  const first = start();
+  await first.until("it installs", () => first.stderr.includes("npm install"));
+  const second = start();
+  await second.until("it waits", () => second.stderr.includes("Waiting for another command"));
+  assert.doesNotMatch(second.stderr, /npm/);
+  assert.equal(await first.interrupt(), 130);
+  await second.until("it installs from scratch", () => second.stderr.includes("npm ci"));
+  assert.equal(await second.interrupt(), 130);
+  await until("all processes have ended", () => processesIn(root).length === 0);
+});
 
 test("the tour fails if an example prints something else than its last comment says", async (t) => {
   const { status, stdout } = await runBrokenStep(t, 'order === "concurrent"', "false");
