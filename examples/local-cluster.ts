@@ -22,12 +22,14 @@ export async function startCluster(...flags: string[]) {
   const exited = once(up, "exit");
   process.on("exit", () => up.kill());
 
-  const kills = new EventEmitter();
+  const reports = new EventEmitter();
+  /** Waits until `quorate up` reports this event, and fails if it does not. */
+  const reported = (event: "exited" | "leader") => once(reports, event, { signal: AbortSignal.timeout(30_000) });
   const nodes = await new Promise<LocalNode[]>((resolve, reject) => {
     createInterface(up.stdout).on("line", (line) => {
       const report = JSON.parse(line);
       if (report.event === "ready") resolve(report.nodes);
-      if (report.event === "exited" && report.signal === "SIGKILL") kills.emit(report.name);
+      reports.emit(report.event);
     });
     void exited.then(() => reject(new Error("the cluster has not started")));
   });
@@ -37,11 +39,12 @@ export async function startCluster(...flags: string[]) {
     const node = nodes.find((each) => each.name === name);
     if (node === undefined) throw new Error(`there is no node ${name}`);
     process.kill(node.pid, "SIGKILL");
-    await once(kills, name, { signal: AbortSignal.timeout(30_000) });
+    await reported("exited");
   };
+  /** Kills the leader, and waits until the other nodes have elected a new one. */
   const killLeader = async () => {
     const status = JSON.parse(await (await fetch(`http://${nodes[0]?.http}/status`)).text());
-    await kill(status.groups[0].leader);
+    await Promise.all([kill(status.groups[0].leader), reported("leader")]);
   };
   const close = async () => {
     up.kill();

@@ -25,8 +25,8 @@ async function runInstance() {
       void q.close({ timeoutMs: 25_000 }); // as at SIGTERM: the next instance takes over after this run
     }
     if (periods.size === 4) {
-      console.log("the cluster's leader is killed");
       await cluster.killLeader();
+      console.log("the cluster's leader is killed");
     }
     if (periods.size === 6) events.emit("done");
   };

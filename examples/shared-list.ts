@@ -88,6 +88,8 @@ async function demonstrate() {
 
   // Cy was only told of Bob, but has found Ada by gossip.
   bob.child.kill("SIGKILL");
+  await once(bob.child, "exit");
+  console.log("bob is killed");
   cy.child.send("eggs");
   console.log(await ada.listOf(2));
 
@@ -103,6 +105,7 @@ const [name = "", ...seeds] = process.argv.slice(2);
 await (name === "" ? demonstrate() : runPeer(name, seeds));
 
 // Prints:
+// bob is killed
 // ada: milk, eggs
 // ada: milk, eggs, tea
 // bob: milk, eggs, tea
