@@ -7,7 +7,7 @@ import { transformWithEsbuild } from "vite";
 const INSTALL =
   '```sh\n# Not released yet: see "Get started".\nnpm install ./quorate-0.1.0.tgz\nnpx quorate up  # runs a local cluster\n```';
 const TOUR =
-  "In a clone, `npm run tour` runs all ten protocols and breaks each one. You can also [watch them in the lab](docs/guides/lab.md).";
+  'In a clone, `npm run tour` runs all ten protocols and breaks each one. You can also <a href="lab/index.html" target="_self">watch them in the lab</a>.';
 const INSTANCES = ["A", "B", "C"];
 /** The instance that gets the lock as the fourth crashes with it, after each has had one turn. */
 const CRASHING_TURN = 4;
