@@ -85,7 +85,7 @@ try {
       const statements = server.log.slice(length).match(new RegExp(`^${database} LOG:  (statement|execute)`, "gm"))!;
       samples.add(
         system,
-        `sent in a minute, ${INSTANCES} instances with ${JOBS.length} jobs`,
+        `SQL sent per minute by ${INSTANCES} instances with ${JOBS.length} jobs`,
         statements.length,
         "statements",
       );

@@ -54,7 +54,7 @@ async function watch(name: string, pids: readonly number[]): Promise<void> {
     return (100 * (cpuSeconds(pids) - before)) / AGENTS / (ms / 1000);
   };
   samples.add(name, "CPU use of an idle agent, first 20 s", await percentOfCore(SETTLING_MS), "%");
-  samples.add(name, "CPU use of an idle agent, later", await percentOfCore(MEASURED_MS), "%");
+  samples.add(name, "CPU use of an idle agent, after 20 s", await percentOfCore(MEASURED_MS), "%");
   samples.add(name, "memory of an idle agent", median(residentMegabytes(pids)), "MB");
 }
 

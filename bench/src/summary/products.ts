@@ -69,7 +69,7 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
   },
   "postgres-jobs": {
     name: "Cron jobs on PostgreSQL",
-    headline: "sent in a minute, 20 instances with 12 jobs",
+    headline: "SQL sent per minute by 20 instances with 12 jobs",
     benchmarks: ["postgres-jobs"],
     needs: ["debian", "graphile-worker"],
     peers: () => ({ "Graphile Worker": `Graphile Worker ${peerVersion("graphile-worker", "graphile-worker")}` }),
@@ -111,7 +111,7 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
   },
   serf: {
     name: "Serf agent",
-    headline: "CPU use of an idle agent, later",
+    headline: "CPU use of an idle agent, after 20 s",
     benchmarks: ["serf"],
     needs: ["hashicorp-serf"],
     // tools/peers.sh builds this peer from Debian 13's sources, which have this version.
