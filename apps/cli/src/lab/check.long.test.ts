@@ -122,12 +122,12 @@ test("judge prints one verdict per file, and fails unless all histories are vali
     const txn = await file("txn", { type: "txn", value: [["r", "x", [7]]], call: 0, ret: 1 });
     const bad = await file("bad", { type: "put" });
     assert.deepEqual(await ask("judge", good), { status: 0, out: `${good}: linearizable\n`, err: "" });
-    const { status, out } = await ask("judge", "--json", good, stale, txn, bad, "no such file");
+    const { status, out } = await ask("judge", "--json", good, stale, txn, bad, await file("empty"), "no such file");
     assert.equal(status, 1);
     const verdicts = lines(out);
     assert.deepEqual(
       verdicts.map(({ verdict }) => verdict),
-      ["linearizable", "illegal", "illegal", "unreadable", "unreadable"],
+      ["linearizable", "illegal", "illegal", "unreadable", "unreadable", "unreadable"],
     );
     assert.deepEqual([verdicts[1]!["key"], verdicts[1]!["op"]], ["x", 1]);
     assert.match(

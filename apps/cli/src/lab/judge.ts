@@ -62,12 +62,13 @@ function modelNamed(name: string | undefined): ConsistencyModel | undefined {
 async function judgeFile(file: string, model: ConsistencyModel | undefined, budget?: number): Promise<FileResult> {
   try {
     const history = file === "-" ? await text(process.stdin) : await readFile(file, "utf8");
+    // An empty history satisfies every model, so a recording that has failed would look like a proof.
+    if (/^[\s[\]]*$/.test(history)) return unreadable("the history has no operations");
     return judgeHistory(history, model ?? defaultModel(history), budget === undefined ? {} : { budget });
   } catch (error) {
     const isExpected = error instanceof HistoryError || (isError(error) && "code" in error);
     if (!isExpected) throw error;
-    const reason = reasonOf(error);
-    return { good: false, json: { verdict: "unreadable", reason }, details: [reason] };
+    return unreadable(reasonOf(error));
   }
 }
 
@@ -106,6 +107,10 @@ function judgeHistory(history: string, model: ConsistencyModel, options: { reado
       return { good: false, json: { ...verdict }, details: [`excludes ${verdict.rulesOut}`, verdict.explanation] };
     }
   }
+}
+
+function unreadable(reason: string): FileResult {
+  return { good: false, json: { verdict: "unreadable", reason }, details: [reason] };
 }
 
 function good(verdict: string): FileResult {
