@@ -56,8 +56,9 @@ export interface Outcome {
   readonly steps: number;
   /** The end of the run in virtual time. */
   readonly atMs: number;
-  /** Number of operations that clients requested. `served` is the number that succeeded. */
+  /** Number of operations that clients were told to start. A workload with its own clients may skip most of them. */
   readonly asked: number;
+  /** Number of operations that succeeded. */
   readonly served: number;
   readonly marks: ReadonlyMap<string, number>;
   /**

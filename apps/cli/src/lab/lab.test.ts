@@ -93,6 +93,14 @@ test("a trace and a history can be written to files", async () => {
   rmSync(directory, { recursive: true });
 });
 
+test("--history refuses a protocol that records none, and standard output", async () => {
+  const file = path.join(tmpdir(), "quorate-lab-no-such-folder", "history");
+  const gossip = await ask("simulate", "gossip", "--seed", "1", "--scenario", "calm", "--history", file);
+  assert.equal(gossip.status, 2);
+  assert.match(gossip.err, /--history is for raft, paxos and zab/);
+  assert.match((await ask("simulate", "raft", "--seed", "1", "--history", "-")).err, /needs the name of a file/);
+});
+
 test("exam prints how each bug was found, with the smallest run", async () => {
   const { status, out } = await ask("exam", "raft", "--bug", BUG);
   assert.equal(status, 0);

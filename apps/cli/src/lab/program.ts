@@ -94,7 +94,7 @@ function addJudge(root: Command, terminal: Terminal, onEnd: OnEnd): void {
       examples(
         "quorate judge history.jsonl",
         "quorate judge --promise sequential zookeeper-*.jsonl",
-        "quorate simulate raft --seed 7 --history - | quorate judge --json -",
+        "quorate simulate raft --seed 7 --history raft.jsonl && quorate judge --json raft.jsonl",
         "",
         "Status 0: all histories are valid. 1: one is not, or cannot be read. 2: invalid usage.",
       ),
@@ -128,7 +128,7 @@ function addSimulate(root: Command, terminal: Terminal, onEnd: OnEnd): void {
     )
     .option("--set <name=value>", "set a parameter; may be repeated", collect, [])
     .option("--bug <name>", "plant one of the protocol's known bugs")
-    .option("--history <file>", "with --seed: write the clients' history, for quorate judge")
+    .option("--history <file>", "with --seed: write the clients' history of raft, paxos or zab, for quorate judge")
     .option("--trace <file>", 'with --seed: write the trace as JSON lines; "-" prints it as text')
     .option("--list", "list the protocol's parameters, scenarios, invariants and bugs")
     .option("--json", "print JSON lines")

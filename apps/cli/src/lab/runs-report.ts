@@ -75,7 +75,7 @@ function reportText(subject: Subject, runs: ParallelRuns, wallMs: number, { pain
   const columns = [{ title: "times", align: "right" }, { title: "mark" }, { title: "sometimes" }] as const;
   const size = `${thousands(tally.steps)} events, ${duration(tally.ms)} of virtual time`;
   const speed = `${duration(wallMs)} on ${jobs} threads, ${perSecond(tally.steps, wallMs)}`;
-  const operations = `${thousands(tally.asked)} operations requested, ${thousands(tally.served)} completed`;
+  const operations = `${thousands(tally.served)} operations completed`;
   const verdict =
     failed === 0
       ? paint("green", `${thousands(tally.runs)} runs, every invariant held.`)

@@ -83,14 +83,12 @@ export async function simulate(protocol: string, flags: SimulateFlags, terminal:
 
 /** Runs one seed and prints its result. */
 function one(subject: Subject, run: Run, flags: SimulateFlags, terminal: Terminal): ExitStatus {
+  if (flags.history === "-") throw usage("--history needs the name of a file, because the result is printed");
   const isTraced = flags.trace !== undefined || flags.svg !== undefined;
   const tracer = isTraced ? new Tracer(subject.format) : undefined;
   const options = { history: flags.history !== undefined, ...(tracer === undefined ? {} : { spectator: tracer }) };
   const outcome = orUsageError(() => play(subject, run, options));
-  if (flags.history !== undefined && isModule(subject.name)) {
-    throw usage('--history writes key-value histories; to judge your own, add "linearizable" to the module');
-  }
-  if (flags.history !== undefined) writeFileSync(flags.history, outcome.history ?? "");
+  if (flags.history !== undefined) writeFileSync(flags.history, historyOf(subject, outcome));
   if (tracer !== undefined) {
     const { nodes } = subject.open(run.settings, run.bug);
     const events = tracer.finish();
@@ -99,6 +97,16 @@ function one(subject: Subject, run: Run, flags: SimulateFlags, terminal: Termina
   }
   terminal.write(flags.json === true ? oneJson(subject, run, outcome) : oneText(subject, run, outcome));
   return outcome.finding === undefined ? EXIT.fine : EXIT.failed;
+}
+
+/** @throws CliError if the protocol's clients record no history that `quorate judge` can read. */
+function historyOf({ name }: Subject, { history }: Outcome): string {
+  if (history !== undefined) return history;
+  throw usage(
+    isModule(name)
+      ? '--history writes key-value histories; to judge your own, add "linearizable" to the module'
+      : `--history is for raft, paxos and zab; the simulation of ${name} has its own checks, which --list shows`,
+  );
 }
 
 function writeTrace(file: string, events: readonly TraceEvent[], nodes: readonly NodeId[], terminal: Terminal): void {
@@ -121,8 +129,8 @@ function oneJson(subject: Subject, run: Run, outcome: Outcome): string {
 }
 
 function oneText(subject: Subject, run: Run, outcome: Outcome): string {
-  const { finding, steps, atMs, asked, served } = outcome;
-  const size = `${steps} events in ${duration(atMs)} of virtual time; ${asked} operations requested, ${served} completed`;
+  const { finding, steps, atMs, served } = outcome;
+  const size = `${steps} events in ${duration(atMs)} of virtual time; ${served} operations completed`;
   if (finding === undefined) return `${encodeRun(run, subject)}\nEvery invariant held: ${size}.\n`;
   const replay = replayCommand(subject, run);
   const see = `See:     quorate lab ${encodeRun(run, subject)}\n`;
