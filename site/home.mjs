@@ -6,8 +6,6 @@ import { transformWithEsbuild } from "vite";
 
 const INSTALL =
   '```sh\n# Not released yet: see "Get started".\nnpm install ./quorate-0.1.0.tgz\nnpx quorate up  # runs a local cluster\n```';
-const TOUR =
-  'In a clone, `npm run tour` runs all ten protocols and breaks each one. You can also <a href="lab/index.html" target="_self">watch them in the lab</a>.';
 const INSTANCES = ["A", "B", "C"];
 /** The instance that gets the lock as the fourth crashes with it, after each has had one turn. */
 const CRASHING_TURN = 4;
@@ -25,7 +23,10 @@ export async function homePage() {
     .replace(/^```sh\nnpm start[^]*?^```/m, "")
     // Leave out the README's instructions for running the examples, because `INSTALL` gives the site's own.
     .replace(/^To run either example, .*/m, "")
-    .replace(/^`npm run tour .*/m, TOUR)
+    .replace(
+      /^`npm run tour .*/m,
+      'You can also <a href="lab/index.html" target="_self">watch the protocols in the lab</a>.',
+    )
     .replace(/, which `npm run docs` .*/, "")
     .replace(/^<img .*lab\.png.*/m, "");
   const events = await record(/^```.*\n([^]*?)^```/m.exec(example)[1]);
