@@ -76,17 +76,17 @@ try {
   const second = new Date().getSeconds();
   if (second < 10 || second > 55) await pause(1000 * ((70 - second) % 60));
   for (let round = 0; round < ROUNDS; round++) {
-    const { length } = server.log;
+    const before = FLEETS.map(({ database }) => server.loggedStatements(`${database} `));
     for (const { database } of FLEETS) runs.set(database, 0);
     await pause(MINUTE_MS);
-    for (const { system, database } of FLEETS) {
+    for (const [i, { system, database }] of FLEETS.entries()) {
       if (runs.get(database) !== JOBS.length)
         throw new Error(`${system} has made ${runs.get(database)} runs in a minute`);
-      const statements = server.log.slice(length).match(new RegExp(`^${database} LOG:  (statement|execute)`, "gm"))!;
+      const statements = server.loggedStatements(`${database} `) - before[i]!;
       samples.add(
         system,
         `SQL sent per minute by ${INSTANCES} instances with ${JOBS.length} jobs`,
-        statements.length,
+        statements,
         "statements",
       );
     }

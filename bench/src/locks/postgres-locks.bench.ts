@@ -59,11 +59,10 @@ async function compare(who: string, load: Pick<Load, "callers" | "name">, isRepe
 }
 
 /**
- * Counts the messages that an idle instance sends, in the server's log. Then it measures how soon the instance reacts.
+ * Counts an idle instance's statements in the server's log. Then it measures how soon the instance reacts.
  */
 async function idle(system: string, address: string): Promise<void> {
   const connect = (): Quorate => createRequire(path.join(project, "package.json"))("quorate").connect(address);
-  const statements = (): number => server.log.split("LOG:  statement:").length;
   await using q = connect();
   let onFlag: (() => void) | undefined;
   void q.every("report", { cron: "0 4 1 1 *" }, () => {});
@@ -71,9 +70,9 @@ async function idle(system: string, address: string): Promise<void> {
   await q.register("web", "10.0.0.5:80");
   await pause(5000);
   for (let round = 0; round < 3; round++) {
-    const before = statements();
+    const before = server.loggedStatements();
     await pause(1000 * IDLE_SECONDS);
-    samples.add(system, `sent in ${IDLE_SECONDS} idle seconds`, statements() - before, "statements");
+    samples.add(system, `sent in ${IDLE_SECONDS} idle seconds`, server.loggedStatements() - before, "statements");
   }
 
   await using writer = connect();

@@ -89,11 +89,11 @@ test("an instance that does not run a job makes about one statement for each due
   // This instance's slow network keeps it from ever being the first to claim a run.
   const remote = await behindProxy(t, address.replace("app:", `${name}:`), { delayMs: 150 });
   const bystander = remote.client().every("job", 1000, () => {});
-  const statements = (): number => server.log.split("LOG:  statement:").length;
   await until(() => dues.length > 4);
-  const before = statements();
+  const before = server.loggedStatements();
   await until(() => dues.length > 14);
-  assert.ok(statements() - before <= 14, `${statements() - before} statements for 10 due times`);
+  const statements = server.loggedStatements() - before;
+  assert.ok(statements > 0 && statements <= 14, `${statements} statements for 10 due times`);
   void Promise.all([job, bystander]);
 });
 

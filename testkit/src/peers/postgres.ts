@@ -100,6 +100,15 @@ export class PostgresServer {
     return this.process.log;
   }
 
+  /**
+   * Counts the statements that `log_statement` has logged so far. PostgreSQL words the line differently for those that
+   * have parameters, and both kinds count.
+   * @param prefix - Counts only the lines whose `log_line_prefix` ends with this text.
+   */
+  loggedStatements(prefix: string = ""): number {
+    return this.log.split(new RegExp(`${RegExp.escape(prefix)}LOG:  (?:statement|execute)`)).length - 1;
+  }
+
   /** Runs SQL as the superuser, and returns the first value that its last statement selects. */
   async sql(text: string, database: string = "bank"): Promise<unknown> {
     const { default: pg } = await import("pg");
