@@ -5,7 +5,7 @@
  *     npm run bench -w bench -- serf
  *
  * In each round, each program forms a new cluster of five agents with its default settings. Both clusters run at the
- * same time. The processor time is reported twice: for the first 20 s after the joins, and for the time after that,
+ * same time. The processor time is reported twice: for the first minute after the joins, and for the time after that,
  * whose length is `QUORATE_BENCH_MS` (15,000).
  */
 
@@ -23,8 +23,11 @@ import { OURS, Samples, setting } from "../samples.ts";
 const AGENTS = 5;
 const ROUNDS = setting("ROUNDS", 3);
 const MEASURED_MS = setting("MS", 15_000);
-/** By then the gossip about the joins has died down, and V8 has made the two full collections that follow a start. */
-const SETTLING_MS = 20_000;
+/**
+ * By then the gossip about the joins has died down, and V8 has made the two full collections that follow a start.
+ * `--trace-gc` shows them after about 30 and 40 s on Node 26.
+ */
+const SETTLING_MS = 60_000;
 const samples = new Samples();
 const agents: Program[] = [];
 
@@ -53,8 +56,8 @@ async function watch(name: string, pids: readonly number[]): Promise<void> {
     await pause(ms);
     return (100 * (cpuSeconds(pids) - before)) / AGENTS / (ms / 1000);
   };
-  samples.add(name, "CPU use of an idle agent, first 20 s", await percentOfCore(SETTLING_MS), "%");
-  samples.add(name, "CPU use of an idle agent, after 20 s", await percentOfCore(MEASURED_MS), "%");
+  samples.add(name, "CPU use of an idle agent, first minute", await percentOfCore(SETTLING_MS), "%");
+  samples.add(name, "CPU use of an idle agent, after a minute", await percentOfCore(MEASURED_MS), "%");
   samples.add(name, "memory of an idle agent", median(residentMegabytes(pids)), "MB");
 }
 

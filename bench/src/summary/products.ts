@@ -111,7 +111,7 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
   },
   serf: {
     name: "Serf agent",
-    headline: "CPU use of an idle agent, after 20 s",
+    headline: "CPU use of an idle agent, after a minute",
     benchmarks: ["serf"],
     needs: ["hashicorp-serf"],
     // tools/peers.sh builds this peer from Debian 13's sources, which have this version.
