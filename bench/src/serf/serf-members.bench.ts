@@ -37,6 +37,11 @@ const REPAIR_MS = 60_000;
  * make 0.4.
  */
 const IDLE_PACKETS = 0.5;
+/**
+ * Members that wait for a core send few packets too. So the cluster is not idle while all of its members together use
+ * more than this processor time in a second, which is one core.
+ */
+const BUSY_CPU_MS = 1000;
 /** The time over which rates are measured: two probe intervals. */
 const WINDOW_MS = 10_000;
 
@@ -144,7 +149,8 @@ class Trial {
       this.say(
         `${full} full lists; ${falseFailuresIn(views)} false failures; ${shown(packets)} packets/s and ${shown(cpuMs)} ms/s each`,
       );
-      const hasEnded = packets <= IDLE_PACKETS;
+      const isBusy = cpuMs * this.measured > BUSY_CPU_MS;
+      const hasEnded = packets <= IDLE_PACKETS && !isBusy;
       if (hasEnded || cluster.now > deadline) return { hasEnded, from, used, packets, cpuMs };
     }
   }
