@@ -12,9 +12,9 @@
  * 3. One of HashiCorp's agents sends an event.
  * 4. One member in fifty is killed, all at once.
  *
- * The default sizes are 100 and 500, which take about a quarter of an hour in all. 2,000 real members take ten minutes
- * on two cores, and need 6 GB of memory. Each step gives up after ten minutes. Packets are counted for the whole
- * machine, so nothing else should send UDP.
+ * The default sizes are 100 and 500, which take about a quarter of an hour in all. 2,000 real members take ten to
+ * twenty minutes on two cores, and need 6 GB of memory. Each step gives up after twenty minutes. Packets are counted
+ * for the whole machine, so nothing else should send UDP.
  */
 
 import { fileURLToPath } from "node:url";
@@ -29,7 +29,7 @@ import { AGENTS, RealCluster, type SerfCluster, SimulatedCluster, type Usage } f
 import { type MemberView, VICTIM } from "./member-view.ts";
 
 const JOINS_PER_SECOND = 20;
-const LIMIT_MS = 600_000;
+const LIMIT_MS = 1_200_000;
 /** How long an idle cluster gets to complete its last lists. */
 const REPAIR_MS = 60_000;
 /**
