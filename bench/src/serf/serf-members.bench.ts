@@ -12,9 +12,9 @@
  * 3. One of HashiCorp's agents sends an event.
  * 4. One member in fifty is killed, all at once.
  *
- * The default sizes are 100 and 500, which take about a quarter of an hour in all. 2,000 real members take ten to
- * twenty minutes on two cores, and need 6 GB of memory. Each step gives up after twenty minutes. Packets are counted
- * for the whole machine, so nothing else should send UDP.
+ * The default sizes are 100 and 500, which take about a quarter of an hour in all. 2,000 real members need 6 GB of
+ * memory and at least ten minutes on two cores, and on a slow machine their gossip may never end. Each step gives up
+ * after twenty minutes. Packets are counted for the whole machine, so nothing else should send UDP.
  */
 
 import { fileURLToPath } from "node:url";

@@ -24,7 +24,8 @@ test("rolling restarts grow an ensemble from three servers to five, and shrink i
   assert.match(await ensemble.word(3, "cons"), /not in the whitelist/);
   ensemble.settings = ["4lw.commands.whitelist=cons, conf"];
   await ensemble.roll(THREE, THREE);
-  // The last restart takes the vote from servers 4 and 5. If one of them leads, nobody serves until the next election.
+  // The last restart removes servers 4 and 5 from the voters. If one of them was the leader, no server answers `cons`
+  // until the others have elected a new one.
   await until("server 3 answers cons", async () => /queued=/.test(await ensemble.word(3, "cons")));
   await ensemble.hasVoters(1, "1 2 3");
   await Promise.all([3, 4, 5].map((id) => ensemble.kill(id)));
