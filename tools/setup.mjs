@@ -38,11 +38,11 @@ const isProduct = process.argv.includes("--product");
 const lock = await lockClone();
 await install();
 if (!isBuilt()) await step("Building the package", build);
-lock.close();
 if (!isProduct && !process.argv.includes("--examples")) await compile();
+lock.close();
 
 /**
- * Waits until no other command is installing or building in this clone, because each would delete the other's files.
+ * Waits until no other command is preparing this clone, because each would delete or overwrite the other's files.
  * Node has no file locks of its own, so we use SQLite's, which the system releases however this process ends.
  */
 async function lockClone() {

@@ -67,26 +67,44 @@ test("Ctrl-C leaves no process and no file", NEEDS_PROC, async (t) => {
   assert.deepEqual(fs.readdirSync(folder), []);
 });
 
-test("an installation waits for another, which Ctrl-C ends at once", NEEDS_PROC, async (t) => {
-  const root = copyOf(t, ["package-lock.json", "tools/setup.mjs", "tools/build.mjs", "tools/workspaces.mjs"]);
-  // Like the real npm, this stand-in goes on after Ctrl-C.
-  const npm = "#!/bin/sh\ntrap '' INT\necho npm $1 >&2\nexec sleep 600\n";
-  fs.writeFileSync(path.join(root, "npm"), npm, { mode: 0o755 });
+test("each step of preparing a clone makes other commands wait, and Ctrl-C ends it at once", NEEDS_PROC, async (t) => {
+  const root = copyOf(t, ["package-lock.json", "tools/setup.mjs"]);
+  const write = (file: string, text: string) => {
+    fs.mkdirSync(path.dirname(path.join(root, file)), { recursive: true });
+    fs.writeFileSync(path.join(root, file), text, { mode: 0o755 });
+  };
+  // These stand-ins for npm, the build and the compiler never end. Like the real npm, the first one ignores Ctrl-C.
+  const hang = "new Promise(() => setInterval(() => {}, 1000))";
+  write("npm", "#!/bin/sh\ntrap '' INT\necho npm $1 >&2\nexec sleep 600\n");
+  write("tools/build.mjs", `export const isBuilt = () => "BUILT" in process.env, build = () => ${hang};`);
+  write("node_modules/typescript/bin/tsc", `console.error("tsc runs"); ${hang};`);
   // This is what `npm start` leaves behind, so the first installation only adds the missing packages.
   const lockHash = hash("sha256", fs.readFileSync(path.join(root, "package-lock.json")));
-  fs.mkdirSync(path.join(root, "node_modules"));
-  fs.writeFileSync(path.join(root, "node_modules/.quorate-setup"), `${lockHash} product`);
-  const variables = { PATH: `${root}:${process.env["PATH"]}` };
-  const start = () => new Program(process.execPath, [path.join(root, "tools/setup.mjs"), "--examples"], variables);
+  write("node_modules/.quorate-setup", `${lockHash} product`);
+  const start = (more = {}) => {
+    const variables = { PATH: `${root}:${process.env["PATH"]}`, ...more };
+    const setup = new Program(process.execPath, [path.join(root, "tools/setup.mjs")], variables);
+    atEnd(t, () => setup.terminate());
+    return setup;
+  };
+  /** Once `holder` has reached a step, starts a command that must wait, and interrupts `holder`. */
+  const takeOver = async (holder: Program, step: string, variables = {}) => {
+    await holder.until(`it prints "${step}"`, () => holder.stderr.includes(step));
+    const next = start(variables);
+    await next.until("it waits", () => next.stderr.includes("Waiting for another command"));
+    assert.doesNotMatch(next.stderr, /Installing|Building|tsc/);
+    assert.equal(await holder.interrupt(), 130);
+    return next;
+  };
 
-  const first = start();
-  await first.until("it installs", () => first.stderr.includes("npm install"));
-  const second = start();
-  await second.until("it waits", () => second.stderr.includes("Waiting for another command"));
-  assert.doesNotMatch(second.stderr, /npm/);
-  assert.equal(await first.interrupt(), 130);
+  const second = await takeOver(start(), "npm install");
+  // The first installation was interrupted, so the second starts from scratch.
   await second.until("it installs from scratch", () => second.stderr.includes("npm ci"));
-  assert.equal(await second.interrupt(), 130);
+  write("node_modules/.quorate-setup", lockHash);
+  const builder = await takeOver(second, "npm ci");
+  const compiler = await takeOver(builder, "Building the package", { BUILT: "yes" });
+  const last = await takeOver(compiler, "tsc runs");
+  assert.equal(await last.interrupt(), 130);
   await until("all processes have ended", () => processesIn(root).length === 0);
 });
 
