@@ -129,6 +129,10 @@ test("judge prints one verdict per file, and fails unless all histories are vali
       verdicts.map(({ verdict }) => verdict),
       ["linearizable", "illegal", "illegal", "unreadable", "unreadable", "unreadable"],
     );
+    for (const blank of ["\n", "[]\n"]) {
+      await writeFile(bad, blank);
+      assert.match((await ask("judge", bad)).out, /the history has no operations/);
+    }
     assert.deepEqual([verdicts[1]!["key"], verdicts[1]!["op"]], ["x", 1]);
     assert.match(
       (await ask("judge", stale)).out,

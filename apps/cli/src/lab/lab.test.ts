@@ -101,6 +101,24 @@ test("--history refuses a protocol that records none, and standard output", asyn
   assert.match((await ask("simulate", "raft", "--seed", "1", "--history", "-")).err, /needs the name of a file/);
 });
 
+test("an experiment refuses the flags that it would ignore", async () => {
+  for (const flag of ["--history=h.jsonl", "--set=nodes=3", "--json"]) {
+    const { status, err } = await ask("simulate", "gossip", "--experiment", "lifeguard", flag);
+    assert.equal(status, 2);
+    assert.ok(err.includes(`an experiment takes no ${flag.split("=")[0]}`), err);
+  }
+});
+
+test("the text counts the operations that have succeeded", async () => {
+  for (const seeds of ["--seed=7", "--seeds=1"]) {
+    const json = (await ask("simulate", "raft", seeds, "--json")).out;
+    const { asked, served } = JSON.parse(json) as { asked: number; served: number };
+    assert.notEqual(asked, served);
+    const text = (await ask("simulate", "raft", seeds)).out.replaceAll(",", "");
+    assert.match(text, new RegExp(`\\b${served} operations completed`));
+  }
+});
+
 test("exam prints how each bug was found, with the smallest run", async () => {
   const { status, out } = await ask("exam", "raft", "--bug", BUG);
   assert.equal(status, 0);

@@ -126,7 +126,7 @@ function addSimulate(root: Command, terminal: Terminal, onEnd: OnEnd): void {
       "--svg <file>",
       'with --seed: draw the last steps that led to the result; gossip: chart of the experiment "scale"',
     )
-    .option("--set <name=value>", "set a parameter; may be repeated", collect, [])
+    .option("--set <name=value>", "set a parameter; may be repeated", collect)
     .option("--bug <name>", "plant one of the protocol's known bugs")
     .option("--history <file>", "with --seed: write the clients' history of raft, paxos or zab, for quorate judge")
     .option("--trace <file>", 'with --seed: write the trace as JSON lines; "-" prints it as text')

@@ -54,11 +54,28 @@ export interface SimulateFlags {
 }
 
 const SEEDS = 100;
+/** An experiment chooses its own settings and faults, and prints a table, so none of them reads these flags. */
+const SEARCH_FLAGS = [
+  "shard",
+  "jobs",
+  "scenario",
+  "minutes",
+  "set",
+  "bug",
+  "history",
+  "trace",
+  "list",
+  "json",
+] as const;
 
 /** @throws CliError for contradictory flags. */
 export async function simulate(protocol: string, flags: SimulateFlags, terminal: Terminal): Promise<ExitStatus> {
   const subject = await protocolOf(protocol);
-  if (isExperiment(flags)) return experiment(protocol, flags, terminal);
+  if (isExperiment(flags)) {
+    const unused = SEARCH_FLAGS.find((name) => flags[name] !== undefined);
+    if (unused !== undefined) throw usage(`an experiment takes no --${unused}`);
+    return experiment(protocol, flags, terminal);
+  }
   if (flags.list === true) return list(subject, terminal);
   const { nodes, ...others } = flags;
   const given = settingsFrom(subject, typeof nodes === "number" ? { ...others, nodes } : others);
