@@ -25,7 +25,7 @@ const ROUNDS = setting("ROUNDS", 3);
 const MEASURED_MS = setting("MS", 15_000);
 /**
  * By then the gossip about the joins has died down, and V8 has made the two full collections that follow a start.
- * `--trace-gc` shows them after about 30 and 40 s on Node 26.
+ * `--trace-gc` shows them between 30 and 40 s after the start on Node 26.
  */
 const SETTLING_MS = 60_000;
 const samples = new Samples();
