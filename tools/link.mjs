@@ -1,6 +1,7 @@
 /**
  * Part of `npm run generate`: writes the configuration entries that can be derived from other files.
  *
+ * - The root's manifest lists the optional packages that the code checks for, and the binaries of the bundled lmdb.
  * - The server's package depends on the services in its list.
  * - Each TypeScript project references its package's dependencies.
  * - The root project references all projects.
@@ -11,21 +12,42 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { posix as path } from "node:path";
 import { fileURLToPath } from "node:url";
+import { isDeepStrictEqual } from "node:util";
 
+import { OPTIONAL_PACKAGES } from "../runtime/net/src/optional-packages.ts";
 import { workspaces } from "./workspaces.mjs";
 
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 
 const TESTS = ["src/**/*.test.ts", "src/**/*.fixture.ts"];
-const directories = workspaces().map((directory) => directory.replaceAll("\\", "/"));
+const directories = workspaces();
 const byName = new Map(directories.map((each) => [read(`${each}/package.json`).name, each]));
+// A project that imports the built package is compiled again when its entry points have changed.
+byName.set("quorate", "package");
 
+linkOptionalPackages();
 linkServices();
 for (const directory of directories) linkProjects(directory);
 refer(
   "tsconfig.json",
   directories.map((directory) => `${directory}/tsconfig.test.json`),
 );
+
+function linkOptionalPackages() {
+  const manifest = read("package.json");
+  const forEachPeer = (value) => Object.fromEntries(Object.keys(OPTIONAL_PACKAGES).map((name) => [name, value]));
+  const wanted = {
+    ...manifest,
+    // Any version is accepted here, for the reason given in optional-packages.ts.
+    peerDependencies: forEachPeer("*"),
+    peerDependenciesMeta: forEachPeer({ optional: true }),
+    // The oldest versions that work. deploy/Dockerfile installs the peers by this list.
+    peerVersions: OPTIONAL_PACKAGES,
+    // A binary works only with the JavaScript of exactly its own version.
+    optionalDependencies: read("node_modules/lmdb/package.json").optionalDependencies,
+  };
+  if (!isDeepStrictEqual(manifest, wanted)) write("package.json", wanted);
+}
 
 function linkServices() {
   const file = "apps/server/package.json";
@@ -46,6 +68,8 @@ function linkProjects(directory) {
   const { dependencies, devDependencies } = read(`${directory}/package.json`);
   const pathsOf = (packages = {}) =>
     Object.keys(packages).flatMap((name) => (byName.has(name) ? path.relative(directory, byName.get(name)) : []));
+  // The entry points' tests import the built package, but a project cannot refer to itself.
+  if (directory === "package") delete devDependencies.quorate;
   const project = (name, options) => ({
     extends: path.relative(directory, "tsconfig.host.json"),
     compilerOptions: { rootDir: "src", outDir: "dist", tsBuildInfoFile: `dist/${name}.tsbuildinfo`, ...options },

@@ -4,7 +4,7 @@
 #     npm run peers [-- PEER ...]
 #
 # `debian` installs packages on the system. Every other peer gets a folder in a cache outside the clone
-# (testkit/src/peers/installed.ts), and is installed again only when its recipe has changed.
+# (tests/testkit/src/peers/installed.ts), and is installed again only when its recipe has changed.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 root=$PWD

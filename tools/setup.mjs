@@ -5,8 +5,7 @@
  *
  *     node tools/setup.mjs [--product | --examples]
  *
- * `--product` prepares only what a node needs: no tools for development, no tests, no check of types. The root's
- * `dependencies` are what the build needs for that: the bundler, and the libraries that only `package` bundles.
+ * `--product` prepares only what a node needs: no tools for development, no tests, no check of types.
  * `--examples` installs everything, because the examples use other libraries, but compiles no tests.
  */
 import { spawn } from "node:child_process";

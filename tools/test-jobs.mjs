@@ -50,7 +50,7 @@ const ROWS = {
   seeds: { command: "long", kind: "quick" },
 
   clients: { command: "peers", kind: "clients" },
-  site: { command: "peers", files: ["site/site.test.mjs"], prepare: installSite },
+  site: { command: "peers", files: ["tools/site/site.test.mjs"], prepare: installSite },
   mysql: {
     command: "peers",
     kind: "clients",
@@ -79,7 +79,7 @@ const ROWS = {
   raft: onEngine("raft", [...ZOOKEEPER_CLIENTS, "node-zookeeper."]),
   // The quick tests that touch the operating system, on Node for Windows under Wine. Pure protocols and simulations are
   // left out, because Wine is slow. Tests that cannot pass on Windows itself are marked in their own files (see
-  // testkit/src/platform.ts), so `except` has only those that fail because of Wine.
+  // tests/testkit/src/platform.ts), so `except` has only those that fail because of Wine.
   windows: {
     command: "peers",
     kind: "quick",
@@ -87,8 +87,9 @@ const ROWS = {
       "runtime/",
       "apps/cli/",
       "apps/server/",
-      "client/dist/",
+      "libraries/client/dist/",
       "package/dist/",
+      "libraries/replica/",
       "serf/dist/agent/",
       "zookeeper/dist/compat/",
     ],
@@ -219,16 +220,18 @@ function onEngine(engine, only) {
 
 /** Runs the tests of the client and of documents on another release of PostgreSQL than Debian's. */
 function onPostgres(peer) {
-  const prepare = async () => (await import("../testkit/dist/peers/installed.js")).installPeer(peer);
+  const prepare = async () => (await import("../tests/testkit/dist/peers/installed.js")).installPeer(peer);
   return {
     command: "peers",
     kind: "clients",
-    only: ["client/dist/store/", "documents/postgres."],
+    only: ["libraries/client/dist/store/", "documents/postgres."],
     env: { QUORATE_TEST_POSTGRES: peer },
     prepare,
   };
 }
 
 function installSite() {
-  execFileSync("npm", ["ci", "--prefix", "site", "--no-audit", "--no-fund", "--loglevel=error"], { stdio: "inherit" });
+  execFileSync("npm", ["ci", "--prefix", "tools/site", "--no-audit", "--no-fund", "--loglevel=error"], {
+    stdio: "inherit",
+  });
 }

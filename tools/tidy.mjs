@@ -3,7 +3,7 @@
  *
  * - layers: packages depend downwards only, and manifests, tsconfig references and imports agree;
  * - the folders of the host import each other in one direction only;
- * - pure packages (kernel, protocols, lab) never import `node:*`;
+ * - pure packages (the protocols, the simulator and its subjects) never import `node:*`;
  * - the product recognises errors with `isError`;
  * - no chain of more than three classes (class-depth.mjs);
  * - every workspace has a README with an example; the root has the standard files;
@@ -27,72 +27,66 @@ process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 
 /** Allowed dependencies of each package: the layers of the architecture. */
 const LAYERS = {
-  kernel: [],
-  "protocols/consensus": ["kernel"],
-  "protocols/commit": ["kernel", "protocols/consensus"],
-  "protocols/blockchain": ["kernel", "protocols/gossip"],
-  "protocols/clocks": ["kernel"],
-  "protocols/crdt": ["kernel", "protocols/clocks"],
-  "protocols/gossip": ["kernel"],
-  "protocols/mesh": ["kernel", "protocols/clocks", "protocols/gossip"],
-  "protocols/locks": ["kernel", "protocols/consensus"],
-  lab: ["kernel"],
-  specs: [
-    "kernel",
-    "protocols/blockchain",
-    "protocols/clocks",
-    "protocols/consensus",
-    "protocols/commit",
-    "protocols/crdt",
-    "protocols/gossip",
-    "protocols/locks",
-    "protocols/mesh",
-    "lab",
-  ],
-  "runtime/storage": ["kernel", "runtime/net"],
-  "runtime/net": ["kernel"],
-  "runtime/calls": ["kernel", "runtime/net"],
-  "runtime/postgres": ["kernel", "runtime/net", "runtime/calls"],
-  "runtime/grpc": ["kernel", "runtime/net"],
-  "runtime/host": ["kernel", "protocols/consensus", "runtime/calls", "runtime/net", "runtime/storage"],
-  "runtime/mesh": [
-    "kernel",
+  "protocols/kernel": [],
+  "protocols/consensus": ["protocols/kernel"],
+  "protocols/commit": ["protocols/kernel", "protocols/consensus"],
+  "protocols/blockchain": ["protocols/kernel", "protocols/gossip"],
+  "protocols/clocks": ["protocols/kernel"],
+  "protocols/crdt": ["protocols/kernel", "protocols/clocks"],
+  "protocols/gossip": ["protocols/kernel"],
+  "protocols/mesh": ["protocols/kernel", "protocols/clocks", "protocols/gossip"],
+  "protocols/chubby": ["protocols/kernel", "protocols/consensus"],
+  "lab/simulator": ["protocols/kernel"],
+  "lab/subjects": ["protocols/*", "lab/simulator"],
+  "runtime/storage": ["protocols/kernel", "runtime/net"],
+  "runtime/net": ["protocols/kernel"],
+  "runtime/calls": ["protocols/kernel", "runtime/net"],
+  "runtime/postgres": ["protocols/kernel", "runtime/net", "runtime/calls"],
+  "runtime/grpc": ["protocols/kernel", "runtime/net"],
+  "runtime/host": ["protocols/kernel", "protocols/consensus", "runtime/calls", "runtime/net", "runtime/storage"],
+  "libraries/mesh": [
+    "protocols/kernel",
     "protocols/clocks",
     "protocols/mesh",
     "runtime/calls",
     "runtime/net",
     "runtime/storage",
     "runtime/host",
-    // The Socket.IO adapter checks the version of its optional package with this.
+  ],
+  "runtime/service": ["protocols/kernel", "protocols/consensus", "runtime/net", "runtime/http", "runtime/host"],
+  "lab/services": [
+    "protocols/kernel",
+    "protocols/consensus",
+    "lab/simulator",
+    "runtime/net",
+    "runtime/host",
     "runtime/service",
   ],
-  "runtime/service": ["kernel", "protocols/consensus", "runtime/net", "runtime/http", "runtime/host"],
-  "runtime/simulation": ["kernel", "protocols/consensus", "lab", "runtime/net", "runtime/host", "runtime/service"],
-  "services/*": ["kernel", "lab", "protocols/*", "runtime/*"],
-  "runtime/http": ["kernel", "runtime/net"],
-  "apps/server": ["kernel", "protocols/consensus", "runtime/*", "services/*", "apps/web"],
+  "services/*": ["protocols/*", "runtime/*", "lab/simulator", "lab/services"],
+  "runtime/http": ["protocols/kernel", "runtime/net"],
+  "apps/server": ["protocols/kernel", "protocols/consensus", "runtime/*", "services/*", "apps/web"],
   "apps/web": [
-    "kernel",
+    "protocols/kernel",
     "protocols/blockchain",
     "protocols/commit",
     "protocols/consensus",
     "protocols/gossip",
-    "lab",
-    "specs",
+    "lab/simulator",
+    "lab/subjects",
     // The status page imports the types of its views from here.
     "runtime/service",
     // The status page describes scheduled jobs with the client's code.
-    "client",
+    "libraries/client",
     // The lab page runs a simulation of this service (see without-node.mjs).
     "services/zookeeper",
   ],
   "apps/cli": [
-    "kernel",
+    "protocols/kernel",
     "protocols/consensus",
     "protocols/crdt",
     "protocols/gossip",
-    "lab",
-    "specs",
+    "lab/simulator",
+    "lab/subjects",
     "runtime/storage",
     "runtime/net",
     "runtime/grpc",
@@ -102,16 +96,16 @@ const LAYERS = {
     "services/documents",
     "services/etcd",
     "services/ethereum",
-    "services/serf",
-    "services/transactions",
+    "libraries/serf",
+    "libraries/transactions",
     "services/zookeeper",
     "apps/server",
     "runtime/calls",
     "runtime/postgres",
-    "client",
+    "libraries/client",
   ],
-  client: [
-    "kernel",
+  "libraries/client": [
+    "protocols/kernel",
     "runtime/net",
     "runtime/grpc",
     "services/etcd",
@@ -119,49 +113,45 @@ const LAYERS = {
     "runtime/calls",
     "runtime/postgres",
   ],
-  package: [
-    "kernel",
-    "protocols/*",
-    "lab",
-    "runtime/storage",
-    "runtime/net",
-    "runtime/calls",
-    "runtime/host",
-    "runtime/mesh",
-    "runtime/simulation",
-    "services/chubby",
-    "services/documents",
-    "services/etcd",
-    "services/serf",
-    "services/transactions",
-    "apps/server",
-    "runtime/postgres",
-    "client",
-  ],
+  "libraries/serf": ["protocols/*", "runtime/*"],
+  "libraries/transactions": ["protocols/*", "lab/simulator", "runtime/net", "runtime/calls", "runtime/postgres"],
+  "libraries/stored-crdt": ["protocols/*", "runtime/net", "runtime/calls", "runtime/host"],
+  // These three start a whole node inside the application.
+  "libraries/replica": ["protocols/*", "runtime/*", "apps/server", "libraries/client"],
+  "libraries/documents": ["protocols/*", "runtime/*", "apps/server", "services/documents", "libraries/replica"],
+  "libraries/testing": ["protocols/*", "runtime/*", "lab/*", "apps/server", "services/etcd", "libraries/client"],
+  package: ["protocols/*", "runtime/*", "lab/simulator", "services/chubby", "services/documents", "libraries/*"],
   bench: [
     "package",
-    "testkit",
-    "kernel",
+    "tests/testkit",
+    "protocols/kernel",
     "protocols/consensus",
     "protocols/crdt",
-    "lab",
-    "specs",
+    "lab/simulator",
+    "lab/subjects",
     "runtime/grpc",
     "runtime/host",
     "services/etcd",
-    "services/transactions",
+    "libraries/transactions",
     "services/zookeeper",
   ],
-  testkit: ["kernel", "runtime/host", "runtime/http", "runtime/net", "runtime/service", "services/ethereum"],
-  tests: [
-    "kernel",
-    "services/zookeeper",
-    "testkit",
+  "tests/testkit": [
+    "protocols/kernel",
+    "runtime/host",
     "runtime/http",
-    "lab",
-    "specs",
+    "runtime/net",
+    "runtime/service",
+    "services/ethereum",
+  ],
+  tests: [
+    "protocols/kernel",
+    "services/zookeeper",
+    "tests/testkit",
+    "runtime/http",
+    "lab/simulator",
+    "lab/subjects",
     "services/chubby",
-    "services/transactions",
+    "libraries/transactions",
   ],
 };
 
@@ -170,12 +160,13 @@ const HOST_FOLDERS = { core: ["core"], server: ["core", "server"], portable: ["c
 /** The one file that joins the two hosts: it gives the portable host the server's TCP and write-ahead log. */
 const HOST_BRIDGE = "runtime/host/src/portable/node-defaults.ts";
 
-const PURE = ["kernel", "protocols/", "lab", "specs"];
+const PURE = ["protocols/", "lab/simulator", "lab/subjects"];
 const ROOT_FILES = ["README.md", "LICENSE", "CONTRIBUTING.md", "CHANGELOG.md", "SECURITY.md", ".ci/run"];
 
 const problems = [];
 const directories = workspaces();
 const names = new Map(directories.map((directory) => [manifestOf(directory).name, directory]));
+names.set("quorate", "package");
 
 for (const directory of directories) checkWorkspace(directory);
 for (const file of ROOT_FILES) if (!existsSync(file)) problem(file, "is missing");
@@ -225,7 +216,7 @@ function checkImports(directory, declared, forTests) {
       }
     }
     if (pure && !isTest && /from "node:/.test(text)) problem(file, "is pure and imports node:*");
-    if (!isTest && !/^(bench|testkit|tests)$/.test(directory) && !file.endsWith("thrown.ts")) {
+    if (!isTest && !/^(bench|tests)\b/.test(directory) && !file.endsWith("thrown.ts")) {
       if (/instanceof Error\b/.test(text)) problem(file, "must use isError, because instanceof Error fails in Jest");
     }
   }

@@ -11,7 +11,7 @@ const SKIPPED = [
 
 /** Installs Wine if necessary. Resolves to its environment, and to a function that builds a job's command line. */
 export async function windowsNode() {
-  const { installPeer, peerFile } = await import("../testkit/dist/peers/installed.js");
+  const { installPeer, peerFile } = await import("../tests/testkit/dist/peers/installed.js");
   installPeer("windows");
   // Wine shows Linux's files as the drive Z.
   const preload = new URL("wine-preload.mjs", import.meta.url).href.replace("file:///", "file:///Z:/");

@@ -7,9 +7,7 @@ export function workspaces() {
   const { workspaces: patterns } = JSON.parse(readFileSync("package.json", "utf8"));
   return patterns
     .flatMap((pattern) =>
-      pattern.endsWith("/*")
-        ? readdirSync(pattern.slice(0, -2)).map((name) => path.join(pattern.slice(0, -2), name))
-        : [pattern],
+      pattern.endsWith("/*") ? readdirSync(pattern.slice(0, -2)).map((name) => pattern.replace("*", name)) : [pattern],
     )
     .filter((directory) => existsSync(path.join(directory, "package.json")));
 }

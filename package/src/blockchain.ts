@@ -30,4 +30,4 @@ export {
   workGenesis,
 } from "@quorate/blockchain";
 
-export { ed25519Crypto, ed25519Signer } from "../blockchain/ed25519.ts";
+export { ed25519Crypto, ed25519Signer } from "@quorate/blockchain/ed25519";

@@ -32,9 +32,9 @@ export { Zab, zabDefaults, type ZabVocabulary } from "@quorate/consensus/zab";
 export { type CallOptions, type CloseOptions, QuorateError } from "@quorate/calls";
 export type { Log as Logger } from "@quorate/net/log";
 
-export { backupOf } from "../open/backups.ts";
-export { type Chunks, type CommandCodec, type Machine, Refusal } from "../open/machine.ts";
-export { open, type OpenOptions } from "../open/open.ts";
+export { backupOf } from "@quorate/replica/open/backups";
+export { type Chunks, type CommandCodec, type Machine, Refusal } from "@quorate/replica/open/machine";
+export { open, type OpenOptions } from "@quorate/replica/open/open";
 export type {
   AddMemberOptions,
   BackupOptions,
@@ -44,4 +44,4 @@ export type {
   ReplicaStatus,
   RunningReplica,
   UpdateMemberOptions,
-} from "../open/running-replica.ts";
+} from "@quorate/replica/open/running-replica";

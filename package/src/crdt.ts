@@ -64,5 +64,5 @@ export {
 } from "@quorate/crdt/document";
 export { QuorateError } from "@quorate/calls";
 
-export { openStoredReplica, type StoredReplicaOptions } from "../crdt/open.ts";
-export type { StoredReplica } from "../crdt/stored-replica.ts";
+export { openStoredReplica, type StoredReplicaOptions } from "@quorate/stored-crdt/open";
+export type { StoredReplica } from "@quorate/stored-crdt/stored-replica";

@@ -31,11 +31,11 @@ const IMPLEMENTED_BY_USER = /^(DocumentStorage|Hooks|Machine|Storage|StoredCopy|
 const DOC = String.raw`(/\*\*(?:(?!\*/)[^])*\*/\s*)?`;
 
 const require = createRequire(import.meta.url);
-const { exports } = require("../../package.json") as { exports: Record<string, { types?: string }> };
+const { exports } = require("../../package.json") as { exports: object };
 
 /** The names under which the entry points are imported, such as `quorate/mesh`. */
 export const ENTRIES: readonly string[] = Object.keys(exports)
-  .filter((subpath) => subpath !== "./package.json")
+  .filter((subpath) => !["./package.json", "./types/*.js"].includes(subpath))
   .map((subpath) => `quorate${subpath.slice(1)}`);
 export const ENTRIES_WITH_CALLS: readonly string[] = ENTRIES.filter((entry) => !LIBRARIES.test(entry));
 
@@ -115,9 +115,8 @@ function linksIn(text: string): readonly { name: string; original: string; from:
 }
 
 function declarationsOf(specifier: string, importer: string): string {
-  // An entry point resolves to the build, which has no declarations beside it.
-  const types = exports[specifier.replace(/^quorate/, ".")]?.types;
-  if (types !== undefined) return path.resolve(import.meta.dirname, "../..", types);
+  // An entry point resolves to the build, but we read the compiler's declarations, which lie beside this file.
+  if (ENTRIES.includes(specifier)) return path.join(import.meta.dirname, `${specifier.split("/")[1] ?? "index"}.d.ts`);
   const file = specifier.startsWith(".")
     ? path.resolve(path.dirname(importer), specifier)
     : createRequire(importer).resolve(specifier);

@@ -8,10 +8,17 @@ import { test } from "node:test";
 import { CHECKED_CALLS } from "./conventions.fixture.ts";
 import { callsOfEntry, ENTRIES, ENTRIES_WITH_CALLS, exportsOf, isAsynchronous } from "./declarations.fixture.ts";
 
-const ROOT = path.join(import.meta.dirname, "../../..");
+const ROOT = path.join(import.meta.dirname, "../..");
 const LIST = path.join(ROOT, "package/exports.txt");
 /** The folders and files that users read. */
-const GUIDES = ["docs/guides", "docs/start", "docs/protocols", "examples", "package/README.md", "client/README.md"];
+const GUIDES = [
+  "docs/guides",
+  "docs/start",
+  "docs/protocols",
+  "examples",
+  "package/README.md",
+  "libraries/client/README.md",
+];
 /** Calls that return a promise, but do not take both `signal` and `timeoutMs`. */
 const WITHOUT_OPTIONS = [
   // These obey the options of the transaction around them.
@@ -34,7 +41,7 @@ test("the exported names are those in package/exports.txt", () => {
   const lines = ENTRIES.flatMap((entry) => Array.from(exportsOf(entry).keys(), (name) => `${entry} ${name}\n`));
   const text = lines.toSorted().join("");
   if (process.env["QUORATE_TRANSCRIPTS"] === "write") fs.writeFileSync(LIST, text);
-  // If the change is intended, rewrite the list with `QUORATE_TRANSCRIPTS=write npm test -- entries/exports`.
+  // If the change is intended, rewrite the list with `QUORATE_TRANSCRIPTS=write npm test -- package/dist/exports`.
   assert.equal(text, fs.readFileSync(LIST, "utf8"));
 });
 

@@ -5,8 +5,8 @@ import { test } from "node:test";
 
 import { Random } from "@quorate/kernel";
 
-import { ClockError, compareHybrid, DottedSet, HybridClock, noDisk, VersionVector } from "./entries/clocks.ts";
-import { Raft, raftDefaults } from "./entries/consensus.ts";
+import { ClockError, compareHybrid, DottedSet, HybridClock, noDisk, VersionVector } from "./clocks.ts";
+import { Raft, raftDefaults } from "./consensus.ts";
 import {
   counter,
   CrdtError,
@@ -27,9 +27,9 @@ import {
   upDownCounter,
   growCounter,
   boundedCounter,
-} from "./entries/crdt.ts";
-import { lan, plainWire, Serf, serfDefaults } from "./entries/gossip.ts";
-import { Simulation } from "./entries/lab.ts";
+} from "./crdt.ts";
+import { lan, plainWire, Serf, serfDefaults } from "./gossip.ts";
+import { Simulation } from "./lab.ts";
 
 function orders<T>(items: readonly T[]): T[][] {
   if (items.length === 0) return [[]];

@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import * as chains from "./entries/blockchain.ts";
-import { HybridClock, LamportClock, noDisk, VectorClock } from "./entries/clocks.ts";
-import { PaxosCommit, ThreePhaseCommit, TwoPhaseCommit } from "./entries/commit.ts";
-import { MultiPaxos, multiPaxosDefaults, Raft, raftDefaults, Synod, Zab, zabDefaults } from "./entries/consensus.ts";
-import { counter, Doc, list, load, Replica, save, SharedText, UndoManager } from "./entries/crdt.ts";
-import { lan, plainWire, Plumtree, Serf, serfDefaults, Swim, wan } from "./entries/gossip.ts";
-import * as lab from "./entries/lab.ts";
+import * as chains from "./blockchain.ts";
+import { HybridClock, LamportClock, noDisk, VectorClock } from "./clocks.ts";
+import { PaxosCommit, ThreePhaseCommit, TwoPhaseCommit } from "./commit.ts";
+import { MultiPaxos, multiPaxosDefaults, Raft, raftDefaults, Synod, Zab, zabDefaults } from "./consensus.ts";
+import { counter, Doc, list, load, Replica, save, SharedText, UndoManager } from "./crdt.ts";
+import { lan, plainWire, Plumtree, Serf, serfDefaults, Swim, wan } from "./gossip.ts";
+import * as lab from "./lab.ts";
 
 class Idle {
   onStart() {}

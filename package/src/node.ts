@@ -7,13 +7,13 @@
 export { type CallOptions, type CloseOptions, QuorateError } from "@quorate/calls";
 export type { Log as Logger } from "@quorate/net/log";
 
-export { type StateChange, type StateChangeEvent } from "../replicate/change-events.ts";
-export { type JsonMachine } from "../replicate/machine.ts";
-export { type NodeOptions } from "../node/options.ts";
-export { Node, type Replicated } from "../node/node.ts";
+export { type StateChange, type StateChangeEvent } from "@quorate/replica/replicate/change-events";
+export { type JsonMachine } from "@quorate/replica/replicate/machine";
+export { type NodeOptions } from "@quorate/replica/node/options";
+export { Node, type Replicated } from "@quorate/replica/node/node";
 export type { DocumentUser, UndeliveredChange } from "@quorate/documents/server";
-export { Documents } from "../documents/documents.ts";
-export type { DocumentsOptions } from "../documents/hosts.ts";
+export { Documents } from "@quorate/documents-host/documents";
+export type { DocumentsOptions } from "@quorate/documents-host/hosts";
 export {
   type AuthenticateRequest,
   type DocumentChange,

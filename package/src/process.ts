@@ -44,5 +44,5 @@ export {
 } from "@quorate/kernel";
 export type { Log as Logger } from "@quorate/net/log";
 
-export { json } from "../run/json.ts";
-export { type Codecs, run, type RunningProcess, type RunOptions } from "../run/run.ts";
+export { json } from "@quorate/replica/run/json";
+export { type Codecs, run, type RunningProcess, type RunOptions } from "@quorate/replica/run/run";

@@ -3,4 +3,4 @@
  * @module quorate/schema
  */
 
-export { type SchemaOptions, schemaStatements } from "../schema.ts";
+export { type SchemaOptions, schemaStatements } from "./schema-statements.ts";

@@ -6,11 +6,18 @@
 
 export { type CallOptions, type CloseOptions, QuorateError } from "@quorate/calls";
 
-export { Cluster, type ClusterOptions } from "../cluster/cluster.ts";
-export { SimulationFailure } from "../simulate/failure.ts";
-export type { Host, HostOptions, Network, PostgresOptions, Self, SimulatedPostgres } from "../simulate/interfaces.ts";
-export { io } from "../simulate/io.ts";
-export type { FaultKind } from "../simulate/faults.ts";
-export { simulate, type SimulateOptions } from "../simulate/simulate.ts";
-export type { TestContext } from "../simulate/test-context.ts";
-export type { SimulatedCluster, SimulatedConnectOptions } from "../simulate/cluster.ts";
+export { Cluster, type ClusterOptions } from "@quorate/testing/cluster/cluster";
+export { SimulationFailure } from "@quorate/testing/simulate/failure";
+export type {
+  Host,
+  HostOptions,
+  Network,
+  PostgresOptions,
+  Self,
+  SimulatedPostgres,
+} from "@quorate/testing/simulate/interfaces";
+export { io } from "@quorate/testing/simulate/io";
+export type { FaultKind } from "@quorate/testing/simulate/faults";
+export { simulate, type SimulateOptions } from "@quorate/testing/simulate/simulate";
+export type { TestContext } from "@quorate/testing/simulate/test-context";
+export type { SimulatedCluster, SimulatedConnectOptions } from "@quorate/testing/simulate/cluster";

@@ -12,7 +12,7 @@ bash tools/peers.sh earlier
 cd "$(node --input-type=module -e 'console.log((await import("@quorate/testkit/peers/installed")).PEERS)')/earlier"
 
 # Checkpoints are written soon, so that the directories contain checkpoints and logs.
-node apps/cli/bin/quorate.mjs up --data-dir "$work/data" --port-base 27000 \
+node dist/quorate.js up --data-dir "$work/data" --port-base 27000 \
   --services zookeeper,chubby,documents --checkpoint-bytes 65536 >"$work/log" 2>&1 &
 up=$!
 until curl --silent --fail 127.0.0.1:27000/health >/dev/null; do sleep 0.5; done
@@ -25,7 +25,7 @@ import { connect } from "quorate";
 import { Chubby } from "quorate/chubby";
 
 const quorate = (input, ...words) =>
-  execFileSync(process.execPath, ["apps/cli/bin/quorate.mjs", ...words, "--port-base", "27000"], { input });
+  execFileSync(process.execPath, ["dist/quorate.js", ...words, "--port-base", "27000"], { input });
 const endpoints = ["127.0.0.1:27000", "127.0.0.1:27020", "127.0.0.1:27040"];
 const zookeeper = connect("zookeeper://127.0.0.1:27003");
 const cell = new Chubby({ endpoints });

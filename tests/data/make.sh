@@ -13,7 +13,7 @@ cd "$(node --input-type=module -e 'console.log((await import("@quorate/testkit/p
 PATH=$PWD/../etcd/usr/bin:$PATH
 
 # Checkpoints are written soon, so that the directories contain checkpoints and logs.
-node apps/cli/bin/quorate.mjs up --data-dir "$work/data" --port-base 27000 --services etcd \
+node dist/quorate.js up --data-dir "$work/data" --port-base 27000 --services etcd \
   --checkpoint-bytes 65536 >"$work/log" 2>&1 &
 up=$!
 export ETCDCTL_API=3 ETCDCTL_ENDPOINTS=127.0.0.1:27002,127.0.0.1:27022,127.0.0.1:27042

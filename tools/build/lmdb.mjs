@@ -5,14 +5,9 @@
  * make `pnpm add` fail and other package managers warn. The packages with the binaries, such as `@lmdb/lmdb-linux-x64`,
  * have no scripts, and a package manager downloads only the one for its own system.
  */
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 
 import { bundle } from "./bundler.mjs";
-
-/** The packages with lmdb's binaries, with the exact version that matches the bundled JavaScript. */
-export function lmdbBinaries() {
-  return JSON.parse(readFileSync("node_modules/lmdb/package.json", "utf8")).optionalDependencies;
-}
 
 /** Writes lmdb into `directory`, and returns the source files that went into it. */
 export async function writeLmdb(directory) {

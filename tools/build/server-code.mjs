@@ -9,8 +9,8 @@ import path from "node:path";
 
 import { bundle } from "./bundler.mjs";
 import * as hostGlobals from "./host-globals.mjs";
-import { lmdbBinaries, writeLmdb } from "./lmdb.mjs";
-import { dependencies, entries, peers } from "./manifest.mjs";
+import { writeLmdb } from "./lmdb.mjs";
+import { dependencies, entries, manifest, peers } from "./manifest.mjs";
 import { prologueOf, writeNodeFiles } from "./node-files.mjs";
 import { rewritten } from "./rewrite.mjs";
 
@@ -19,7 +19,7 @@ const WORKERS = [
   "apps/cli/src/lab/exam-worker.ts",
   "apps/cli/src/lab/runs-worker.ts",
   "apps/server/src/threads/service-worker.ts",
-  "package/src/cluster/node-worker.ts",
+  "libraries/testing/src/cluster/node-worker.ts",
   "services/etcd/src/gateway/auth/password-worker.ts",
   "services/ethereum/src/consensus/mining-worker.ts",
 ];
@@ -44,7 +44,7 @@ const TO_ES_MODULE = [/cjs(.index.js)$/, "esm$1"];
 
 /** Writes the server code into `directory`, and returns the source files that went into it. */
 export async function writeServerCode(directory) {
-  const external = new Set([...dependencies.map(([name]) => name), ...Object.keys(peers)]);
+  const external = new Set([...dependencies, ...peers]);
   const inputs = await bundle({
     input: Object.fromEntries([
       ...entries.map(({ name, source }) => [name, source]),
@@ -67,7 +67,7 @@ export async function writeServerCode(directory) {
   writeFileSync(`${directory}/package.json`, '{ "type": "commonjs" }\n');
   chmodSync(`${directory}/quorate.js`, 0o755);
   const workers = WORKERS.map((file) => path.basename(file, ".ts"));
-  writeNodeFiles(directory, workers, Object.keys(lmdbBinaries()));
+  writeNodeFiles(directory, workers, Object.keys(manifest.optionalDependencies));
   return [...inputs, ...(await writeLmdb(`${directory}/lmdb`))];
 }
 
@@ -90,7 +90,7 @@ function withPortableLoading(code, { fileName, imports, dynamicImports }) {
   return required.replaceAll(REQUIRE, (call, specifier) => {
     // A user's bundle has no `require` for Node's own modules if it is an ES module.
     if (isBuiltin(specifier)) return `globalThis.process.getBuiltinModule("${specifier}")`;
-    if (!(packageOf(specifier) in peers)) return call;
+    if (!peers.includes(packageOf(specifier))) return call;
     const preferred = specifier.startsWith("@ethereumjs/") ? returnOfEsModule(specifier) : "";
     // Bundlers tolerate a missing package only inside `try`.
     return `(() => { ${preferred} try { return ${call}; } catch (error) { throw error; } })()`;

@@ -5,7 +5,7 @@
 import { Application } from "typedoc";
 import { MarkdownPageEvent } from "typedoc-plugin-markdown";
 
-import { assertFound, rewritten } from "../tools/build/rewrite.mjs";
+import { assertFound, rewritten } from "../build/rewrite.mjs";
 import { entryPoints } from "./entry-points.mjs";
 
 /**
@@ -15,7 +15,7 @@ const APPENDIX = "types";
 
 const OPTIONS = {
   plugin: [import.meta.resolve("typedoc-plugin-markdown"), import.meta.resolve("typedoc-plugin-missing-exports")],
-  tsconfig: "site/tsconfig.api.json",
+  tsconfig: "tools/site/tsconfig.api.json",
   name: "API",
   readme: "none",
   router: "module",

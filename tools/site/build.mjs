@@ -5,28 +5,28 @@ import path from "node:path";
 import { preview } from "vite";
 import { build } from "vitepress";
 
-import { rewritten } from "../tools/build/rewrite.mjs";
+import { rewritten } from "../build/rewrite.mjs";
 import { writeApi } from "./api.mjs";
 import { homePage } from "./home.mjs";
 import { writePages } from "./pages.mjs";
 
 /** The Markdown that VitePress reads. */
-export const PAGES = "site/dist/pages";
+export const PAGES = "tools/site/dist/pages";
 /** The web server's root directory. The site is built into the subfolder that its base path names. */
-export const SERVED = path.resolve("site/dist/served");
+export const SERVED = path.resolve("tools/site/dist/served");
 
 /** @param base - The path of the site on its server, with both slashes: `/` or `/quorate/`. */
 export async function buildSite(base) {
-  rmSync("site/dist", { recursive: true, force: true });
+  rmSync("tools/site/dist", { recursive: true, force: true });
   writePages(PAGES, await homePage());
   await writeApi(`${PAGES}/api`);
   // Leave out the status page, because it only works when a node serves it.
   const filter = (file) => !file.endsWith("status.html");
-  cpSync("package/build/site", `${PAGES}/public/lab`, { recursive: true, filter });
+  cpSync("dist/site", `${PAGES}/public/lab`, { recursive: true, filter });
   // Tell the lab where the site is, so that it links to the site's pages (apps/web/src/page/site.ts).
   const lab = `${PAGES}/public/lab/index.html`;
-  writeFileSync(lab, rewritten(readFileSync(lab, "utf8"), /<title>/, '<meta name="site" content="../" /><title>'));
-  await build("site", { base, outDir: path.join(SERVED, base) });
+  writeFileSync(lab, rewritten(readFileSync(lab, "utf8"), /<title>/, '<meta name="site" content="../../" /><title>'));
+  await build("tools/site", { base, outDir: path.join(SERVED, base) });
 }
 
 /** Serves the files on the loopback address, at `port` or the next free one. */

@@ -31,7 +31,7 @@ export async function homePage() {
     .replace(/^<img .*lab\.png.*/m, "");
   const events = await record(/^```.*\n([^]*?)^```/m.exec(example)[1]);
   return [
-    `---\n${readFileSync("site/home.yaml", "utf8")}lockRun: ${JSON.stringify(events)}\n---`,
+    `---\n${readFileSync("tools/site/home.yaml", "utf8")}lockRun: ${JSON.stringify(events)}\n---`,
     '<script setup>\nimport LockRun from "../../.vitepress/theme/lock-run.vue";\n</script>',
     '<div class="showcase">\n<div class="install">',
     INSTALL,

@@ -6,7 +6,7 @@ import path from "node:path";
 
 import ts from "typescript";
 
-import { COMPILER_OPTIONS, modulesOf, PAGES } from "../tests/dist/package/guide-modules.js";
+import { COMPILER_OPTIONS, modulesOf, PAGES } from "../../tests/dist/package/guide-modules.js";
 
 /** The modules exist only in memory, but find the workspaces' packages from this folder. */
 const ROOT = path.resolve("site/dist/modules").replaceAll(path.sep, "/");

@@ -6,7 +6,7 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { posix as path } from "node:path";
 
-import { walk } from "../tools/workspaces.mjs";
+import { walk } from "../workspaces.mjs";
 import { entryPoints } from "./entry-points.mjs";
 
 /**
@@ -32,10 +32,7 @@ const GIVEN = /^<!-- given\n.*?^-->/gms;
 const IMAGE = /\.(png|svg)$/;
 const LANGUAGES = { ".json": "json", ".mjs": "js", ".sh": "sh", ".ts": "ts", ".tsx": "tsx", ".yaml": "yaml" };
 /** Maps each entry point's source file to its API reference page, to which links to that file are redirected. */
-const API = new Map([
-  ["package/src/entries", "api/index.md"],
-  ...entryPoints().map(({ source, page }) => [source, page]),
-]);
+const API = new Map([["package/src", "api/index.md"], ...entryPoints().map(({ source, page }) => [source, page])]);
 
 /**
  * Writes every page of the site into `directory`.

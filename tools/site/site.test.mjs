@@ -12,9 +12,9 @@ import { after, before, test } from "node:test";
 import axe from "axe-core";
 import { chromium } from "playwright-core";
 
-import { PROTOCOLS } from "../apps/web/dist/protocols/catalogue.js";
-import { STORIES } from "../apps/web/dist/stories/catalogue.js";
-import { CHROMIUM, peerFile } from "../testkit/dist/peers/installed.js";
+import { PROTOCOLS } from "../../apps/web/dist/protocols/catalogue.js";
+import { STORIES } from "../../apps/web/dist/stories/catalogue.js";
+import { CHROMIUM, peerFile } from "../../tests/testkit/dist/peers/installed.js";
 import { buildSite, PAGES, SERVED, serveSite } from "./build.mjs";
 import { entryPoints } from "./entry-points.mjs";
 import { documents, sidebar } from "./pages.mjs";

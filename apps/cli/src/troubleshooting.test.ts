@@ -50,7 +50,7 @@ test("each error code has an entry, and its docstring refers to that entry", () 
 
 test("each reason of a ChubbyError and each exit status is explained", () => {
   const reasons = [
-    ...literalsOf("protocols/locks/src/cell/results.ts", "const REFUSALS"),
+    ...literalsOf("protocols/chubby/src/cell/results.ts", "const REFUSALS"),
     ...literalsOf("services/chubby/src/client/errors.ts", "type ChubbyReason"),
   ];
   const section = PAGE.split("### `ChubbyError`")[1]!.split("\n#")[0]!;

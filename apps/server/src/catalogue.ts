@@ -2,7 +2,7 @@
 
 import type { EngineName } from "@quorate/consensus";
 import type { Service, ServiceModule } from "@quorate/service";
-import { packageFault } from "@quorate/service/optional-packages";
+import { packageFault } from "@quorate/net/optional-packages";
 import { ServerError } from "@quorate/service/settings";
 
 import * as listed from "./services.ts";

@@ -6,7 +6,7 @@
 
 import { unreachable } from "@quorate/kernel";
 import { play, runOfSeed, type Spectator } from "@quorate/lab";
-import { subjectNamed } from "@quorate/specs";
+import { subjectNamed } from "@quorate/subjects";
 
 import { crowd } from "./gossip-crowd.ts";
 import type { MemoryJob, Workload } from "./lab-memory.ts";

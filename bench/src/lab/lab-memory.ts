@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { catalogue } from "@quorate/specs";
+import { catalogue } from "@quorate/subjects";
 
 /** An endless simulation whose memory is measured. */
 export type Workload =

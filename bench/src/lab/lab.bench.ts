@@ -11,7 +11,7 @@
 
 import { Random } from "@quorate/kernel";
 import { play, runOfSeed, type Subject } from "@quorate/lab";
-import { raft } from "@quorate/specs";
+import { raft } from "@quorate/subjects";
 
 import { crowd } from "./gossip-crowd.ts";
 import { everyWorkload, memoryOf, workloadText } from "./lab-memory.ts";

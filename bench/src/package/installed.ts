@@ -24,8 +24,7 @@ export function install(checkout: string, directory: string): string {
   mkdirSync(directory, { recursive: true });
   writeFileSync(path.join(directory, "package.json"), "{}");
   const options = { cwd: directory, encoding: "utf8" } as const;
-  const packer = path.join(checkout, "tools/pack.mjs");
-  const file = execFileSync(process.execPath, [packer, "--cached", directory], options).trim();
-  execFileSync("npm", ["install", "--prefer-offline", "--no-audit", "--no-fund", `./${file}`], options);
+  const name = execFileSync("npm", ["run", "--silent", "pack"], { ...options, cwd: checkout }).trim();
+  execFileSync("npm", ["install", "--prefer-offline", "--no-audit", "--no-fund", path.join(checkout, name)], options);
   return path.join(directory, "node_modules/quorate/dist/quorate.js");
 }

@@ -3,7 +3,7 @@
  * and losses to the left. The axis is logarithmic, so that twice as good and twice as bad are equally far from a tie.
  */
 
-import { image, text } from "@quorate/specs/chart";
+import { image, text } from "@quorate/subjects/chart";
 
 import { advantage } from "../figures.ts";
 import { PRODUCTS } from "./products.ts";

@@ -16,7 +16,7 @@ import { Recorder, spaceTime } from "@quorate/lab/diagram";
 
 import { chubby, gossip, paxos, raft, threePhase, twoPhase, zab } from "./index.ts";
 
-const DIRECTORY = new URL("../../docs/protocols/diagrams/", import.meta.url);
+const DIRECTORY = new URL("../../../docs/protocols/diagrams/", import.meta.url);
 
 /** Something that a node did in a run. */
 interface Event {

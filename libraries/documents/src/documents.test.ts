@@ -9,9 +9,9 @@ import { test, type TestContext } from "node:test";
 
 import { until } from "@quorate/testkit/wait";
 
-import { Doc, SharedText } from "../entries/crdt.ts";
-import { DocumentClient, SharedDocument } from "../entries/documents.ts";
-import { type DocumentChange, Documents } from "../entries/node.ts";
+import { Doc, SharedText } from "@quorate/package/crdt";
+import { DocumentClient, SharedDocument } from "@quorate/package/documents";
+import { type DocumentChange, Documents } from "@quorate/package/node";
 
 test("documents are served at a path of the application's server, with its hooks", async (t) => {
   const dataDir = await mkdtemp(path.join(os.tmpdir(), "quorate-documents-"));

@@ -18,9 +18,9 @@ import { checkHooks, HOOK_NAMES } from "@quorate/documents/hooks";
 import type { Answer, DocumentServer, DocumentUser, UndeliveredChange } from "@quorate/documents/server";
 import { checkOptionNames, checkText, checkWholeNumber, type OptionNames, refuseOptions } from "@quorate/kernel";
 
-import { checkNodeOptionNames, EMBEDDED_OPTIONS } from "../node/options.ts";
-import { Calls } from "../open/calls.ts";
-import { CALL_MS } from "../open/lifetime.ts";
+import { checkNodeOptionNames, EMBEDDED_OPTIONS } from "@quorate/replica/node/options";
+import { Calls } from "@quorate/replica/open/calls";
+import { CALL_MS } from "@quorate/replica/open/lifetime";
 import { type DocumentsOptions, type Host, startHost } from "./hosts.ts";
 import { interceptUpgrades } from "./upgrades.ts";
 

@@ -10,9 +10,9 @@ import { consoleLog } from "@quorate/net/log";
 import { isPool, type PostgresPool, serversAt } from "@quorate/postgres";
 import { resolveSettings } from "@quorate/server";
 
-import { Embedded } from "../node/embedded.ts";
-import type { NodeOptions } from "../node/options.ts";
-import { started } from "../open/lifetime.ts";
+import { Embedded } from "@quorate/replica/node/embedded";
+import type { NodeOptions } from "@quorate/replica/node/options";
+import { started } from "@quorate/replica/open/lifetime";
 
 export interface DocumentsOptions<Context = unknown>
   extends Hooks<Context>, Omit<NodeOptions, "name" | "services" | "dataDir"> {

@@ -8,7 +8,7 @@ import { test } from "node:test";
 
 import { storedJson } from "@quorate/testkit/stored-files";
 
-import * as crdt from "../entries/crdt.ts";
+import * as crdt from "@quorate/package/crdt";
 
 const { Doc, list, load, lww, map, mapOf, mv, Replica, ROOT, save, SharedArray, SharedMap, SharedText } = crdt;
 

@@ -1,6 +1,6 @@
 /** Real hashes and signatures for the blockchains. They are in JavaScript, so that they also work in browsers. */
 
-import type { Crypto, Signer } from "@quorate/blockchain";
+import type { Crypto, Signer } from "./crypto.ts";
 import { ed25519 } from "@noble/curves/ed25519.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, hexToBytes, utf8ToBytes } from "@noble/hashes/utils.js";

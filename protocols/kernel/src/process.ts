@@ -5,8 +5,8 @@
  * disk or random source. Instead, every call of a handler (a "step") gets a {@link Context}. The driver decides what
  * the context's methods do: they may use a TCP socket, a simulated network or a branch of a state-space search.
  *
- * The rules for both sides are numbered in `kernel/PROTOCOL.md`. The numbers (K1, K2, …) appear in comments and in the
- * driver conformance suite.
+ * The rules for both sides are numbered in `protocols/kernel/PROTOCOL.md`. The numbers (K1, K2, …) appear in comments
+ * and in the driver conformance suite.
  */
 
 /** The name of a node. Stable across restarts, ordered as a string. */

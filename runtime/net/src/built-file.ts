@@ -12,6 +12,6 @@ declare const IS_BUNDLED: true | undefined;
  * Unit tests run the compiler's output instead, and get the file from the build in their clone.
  */
 export function builtFile(name: string): string {
-  const folder = typeof IS_BUNDLED === "undefined" ? "../../../package/build/" : "./";
+  const folder = typeof IS_BUNDLED === "undefined" ? "../../../dist/" : "./";
   return fileURLToPath(new URL(folder + name, import.meta.url));
 }

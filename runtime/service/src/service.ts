@@ -8,7 +8,7 @@
 
 import type { EngineName, StateMachine } from "@quorate/consensus";
 
-import type { OptionalPackage } from "./optional-packages.ts";
+import type { OptionalPackage } from "@quorate/net/optional-packages";
 import type { PreparedService, ServiceHost } from "./service-host.ts";
 import type { SettingTable } from "./settings/setting.ts";
 

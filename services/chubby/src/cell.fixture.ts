@@ -4,7 +4,7 @@ import type { TestContext } from "node:test";
 
 import { type Group } from "@quorate/host";
 import { HttpPort } from "@quorate/http";
-import { Cell, type CellResult, type SessionSettings } from "@quorate/locks";
+import { Cell, type CellResult, type SessionSettings } from "@quorate/chubby-protocol";
 import { type Address } from "@quorate/net";
 import type { Clock } from "@quorate/service";
 import { startService } from "@quorate/testkit/service";

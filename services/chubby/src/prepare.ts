@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 
-import { Cell } from "@quorate/locks";
+import { Cell } from "@quorate/chubby-protocol";
 import {
   done,
   heapBudget,

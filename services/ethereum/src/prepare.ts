@@ -6,7 +6,7 @@
 import { readFileSync } from "node:fs";
 
 import type { ThreadHost, ThreadService } from "@quorate/service";
-import { packageFault } from "@quorate/service/optional-packages";
+import { packageFault } from "@quorate/net/optional-packages";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 
 import type { EngineKind } from "./consensus/engines.ts";

@@ -1,5 +1,5 @@
 import type { Service } from "@quorate/service";
-import { packageFault } from "@quorate/service/optional-packages";
+import { packageFault } from "@quorate/net/optional-packages";
 import { ServerError } from "@quorate/service/settings";
 
 import { chainPlanOf, fixedSettings } from "./genesis/chain-plan.ts";

@@ -10,12 +10,12 @@ import { createRequire } from "node:module";
 import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 
 import { ownAddress } from "@quorate/testkit/addresses";
 import { Program, run } from "@quorate/testkit/programs";
 
 import { readDeployment } from "../node/deployment.ts";
+import { packInto } from "../package/installed-package.ts";
 import { IMAGE } from "./image.ts";
 
 const INSTALL_MS = 300_000;
@@ -23,9 +23,8 @@ const SERVICES = ["chubby", "documents", "etcd", "ethereum", "zookeeper"];
 
 /** Installs the package as the Dockerfile does, with `root` in place of the image's root directory. */
 async function install(root: string): Promise<void> {
-  const packer = fileURLToPath(new URL("../../../tools/pack.mjs", import.meta.url));
-  const packed = await run(process.execPath, [packer, "--cached", `${root}/tmp`], "", INSTALL_MS);
-  assert.equal(packed.status, 0, packed.stderr);
+  fs.mkdirSync(`${root}/tmp`);
+  await packInto(`${root}/tmp`);
   const step = IMAGE.steps.find((each) => each.includes("npm install")) ?? assert.fail();
   const script = step.replaceAll("/tmp/", `${root}/tmp/`);
   const prefix = { npm_config_prefix: `${root}/usr/local` };

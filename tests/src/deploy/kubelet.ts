@@ -22,7 +22,7 @@ import { type Container, filesOf, find, type KubernetesObject, type PodSpec, typ
 
 /** The deadline for a pod to become ready. Five nodes may be starting at once on two busy cores. */
 const READY_MS = 90_000;
-const LOOKUP = new URL("../../../testkit/dist/table-lookup.js", import.meta.url).href;
+const LOOKUP = new URL("../../testkit/dist/table-lookup.js", import.meta.url).href;
 
 export class Kubelet {
   /** The objects from which pods take their variables and files. */

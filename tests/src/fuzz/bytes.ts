@@ -1,6 +1,6 @@
 /** Mutations of the bytes that a correct client sends. */
 
-import type { Random } from "../../../kernel/dist/index.js";
+import type { Random } from "../../../protocols/kernel/dist/index.js";
 
 /** The chunks that a client writes to one connection. */
 export type Session = readonly Uint8Array[];

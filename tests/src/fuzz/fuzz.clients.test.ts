@@ -13,8 +13,8 @@ import { chainBy } from "@quorate/testkit/chain";
 import { type Cluster, ENGINES, NAMES, type NodeName, withCluster } from "@quorate/testkit/cluster";
 import { SerfCluster } from "@quorate/testkit/peers/serf";
 
-import { Random } from "../../../kernel/dist/index.js";
-import { Keyring } from "../../../services/serf/dist/wire/keyring.js";
+import { Random } from "../../../protocols/kernel/dist/index.js";
+import { Keyring } from "../../../libraries/serf/dist/wire/keyring.js";
 import { connect, connectSecurely } from "../etcd/client.ts";
 import { Fuzzer, oneOf, type Target } from "./fuzzer.ts";
 import { HostileMember } from "./hostile-member.ts";

@@ -5,7 +5,7 @@ import net, { type Socket } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 import tls, { type ConnectionOptions } from "node:tls";
 
-import type { Random } from "../../../kernel/dist/index.js";
+import type { Random } from "../../../protocols/kernel/dist/index.js";
 import { damaged, type Session } from "./bytes.ts";
 
 export interface Target {

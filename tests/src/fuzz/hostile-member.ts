@@ -6,9 +6,9 @@
  * Tests that expect other clients to be served during the attack therefore leave those messages out.
  */
 
-import { decode, encode, InvariantViolation, MalformedInput, Random } from "../../../kernel/dist/index.js";
-import { Distortion } from "../../../lab/dist/hostile/distortion.js";
-import { Simulation } from "../../../lab/dist/index.js";
+import { decode, encode, InvariantViolation, MalformedInput, Random } from "../../../protocols/kernel/dist/index.js";
+import { Distortion } from "../../../lab/simulator/dist/hostile/distortion.js";
+import { Simulation } from "../../../lab/simulator/dist/index.js";
 import { Journal } from "../../../protocols/consensus/dist/conformance/index.js";
 import {
   engines,

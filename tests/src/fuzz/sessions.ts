@@ -3,11 +3,11 @@
 import http2 from "node:http2";
 import { Duplex } from "node:stream";
 
-import { encodeAny } from "../../../services/serf/dist/rpc/any.fixture.js";
-import { ENCRYPTION_OVERHEAD, type Keyring } from "../../../services/serf/dist/wire/keyring.js";
-import { encodePacket } from "../../../services/serf/dist/wire/packet.js";
-import { MEMBERS, PARTS, STATE } from "../../../services/serf/dist/wire/samples.fixture.js";
-import { encodeStream } from "../../../services/serf/dist/wire/stream.js";
+import { encodeAny } from "../../../libraries/serf/dist/rpc/any.fixture.js";
+import { ENCRYPTION_OVERHEAD, type Keyring } from "../../../libraries/serf/dist/wire/keyring.js";
+import { encodePacket } from "../../../libraries/serf/dist/wire/packet.js";
+import { MEMBERS, PARTS, STATE } from "../../../libraries/serf/dist/wire/samples.fixture.js";
+import { encodeStream } from "../../../libraries/serf/dist/wire/stream.js";
 import { JuteWriter } from "../../../services/zookeeper/dist/wire/writer.js";
 import { create, multi, setData } from "../../../services/zookeeper/dist/state/requests.fixture.js";
 import type { Session } from "./bytes.ts";

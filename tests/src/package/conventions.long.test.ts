@@ -16,7 +16,7 @@ test("every public object of the packed package follows the conventions", async 
       "junction",
     );
   }
-  const table = fs.readFileSync(path.join(ROOT, "package/dist/entries/conventions.fixture.js"), "utf8");
+  const table = fs.readFileSync(path.join(ROOT, "package/dist/conventions.fixture.js"), "utf8");
   installed.write("conventions.mjs", `${table}\ntestConventions();\n`);
   await installed.succeeds("node conventions.mjs");
 });

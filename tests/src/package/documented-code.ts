@@ -9,7 +9,7 @@ import path from "node:path";
 
 import { ROOT } from "./installed-package.ts";
 
-const { exports } = JSON.parse(fs.readFileSync(path.join(ROOT, "package/package.json"), "utf8"));
+const { exports } = JSON.parse(fs.readFileSync(path.join(ROOT, "package.json"), "utf8"));
 /** The package's entry points (`quorate`, `quorate/clocks` and so on), except those that need an optional package. */
 export const ENTRY_POINTS: readonly string[] = Object.keys(exports)
   .filter((subpath) => !["./package.json", "./socket.io"].includes(subpath))

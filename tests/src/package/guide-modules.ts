@@ -17,7 +17,7 @@ import { ROOT } from "./installed-package.ts";
 /** The pages for users. The pages for contributors show our own source code, which the build compiles. */
 export const PAGES: readonly string[] = [
   "README.md",
-  "client/README.md",
+  "libraries/client/README.md",
   "package/README.md",
   ...fs
     .readdirSync(path.join(ROOT, "docs"), { recursive: true, encoding: "utf8" })

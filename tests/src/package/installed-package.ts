@@ -16,8 +16,9 @@ export const COMMAND_MS = 120_000;
 
 /** Writes a tarball of the current build into a directory, and returns its path. */
 export async function packInto(directory: string): Promise<string> {
-  const packer = path.join(ROOT, "tools/pack.mjs");
-  const packed = await run("node", [packer, "--cached", directory], "", COMMAND_MS);
+  // `--ignore-scripts` skips the build, because other tests are using its output.
+  const flags = ["--ignore-scripts", "--loglevel=error", "--pack-destination", directory];
+  const packed = await new Program("npm", ["pack", ...flags], {}, { cwd: ROOT }).complete("", COMMAND_MS);
   assert.equal(packed.status, 0, packed.stderr);
   return path.join(directory, packed.stdout.trim());
 }

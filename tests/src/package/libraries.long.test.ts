@@ -65,7 +65,7 @@ test("each class and function of the libraries has an @example that runs", async
     const all = Object.entries<object>(require(`quorate/${library}`));
     const header = `import { ${all.map(([name]) => name).join()} } from "quorate/${library}";`;
     const examples = examplesIn(
-      library === "lab" ? ["kernel", "lab"] : ["runtime/host", "services/serf", `protocols/${library}`, "package"],
+      library === "lab" ? ["kernel", "lab"] : ["runtime/host", "libraries/serf", `protocols/${library}`, "package"],
     );
     return all
       .filter(([name, value]) => typeof value === "function" && !/Error$|^Malformed/.test(name))

@@ -19,7 +19,7 @@ import { COMMAND_MS, InstalledPackage } from "./installed-package.ts";
 
 const MESH_PAGES = ["docs/guides/presence.md", "docs/guides/publish-subscribe.md", "docs/guides/rate-limiting.md"];
 const CLIENT_PAGES = [
-  "client/README.md",
+  "libraries/client/README.md",
   "docs/guides/cron-job.md",
   "docs/guides/distributed-lock.md",
   "docs/guides/feature-flags.md",

@@ -68,7 +68,7 @@ function temporary(t: TestContext): string {
 }
 
 test("the package requires the Node of our image, and every workflow uses it", () => {
-  const { engines } = JSON.parse(read("package/package.json")) as { readonly engines: { readonly node: string } };
+  const { engines } = JSON.parse(read("package.json")) as { readonly engines: { readonly node: string } };
   assert.equal(engines.node, `>=${NEWEST_NODE}`);
   const workflows = FILES.map(read).join("");
   const used = workflows.matchAll(/(?:node-version: "?|image: node:)(\d+)/g).map(([, major]) => Number(major));

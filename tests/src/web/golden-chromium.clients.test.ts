@@ -13,14 +13,14 @@ const BROWSER = "chromium-headless-shell";
 
 /** The recorded Raft runs. Each line has a run's settings and the digest that the run must produce. */
 const GOLDEN = fs.readFileSync(
-  new URL("src/raft/golden.txt", import.meta.resolve("@quorate/specs/package.json")),
+  new URL("src/raft/golden.txt", import.meta.resolve("@quorate/subjects/package.json")),
   "utf8",
 );
 
 function replaying(golden: string): string {
   return `
 import { decodeRun, encodeRun, play, RunDigest } from "@quorate/lab";
-import { raft } from "@quorate/specs";
+import { raft } from "@quorate/subjects";
 
 export function answer() {
   const lines = ${JSON.stringify(golden.trimEnd().split("\n"))};
@@ -36,7 +36,7 @@ export function answer() {
 
 test("the golden runs of Raft have the same digests in Chromium as in Node", async () => {
   assert.ok(GOLDEN.trimEnd().split("\n").length >= 4);
-  assert.equal(await evaluate(BROWSER, replaying(GOLDEN), ["@quorate/specs"]), GOLDEN);
+  assert.equal(await evaluate(BROWSER, replaying(GOLDEN), ["@quorate/subjects"]), GOLDEN);
 });
 
 test("a script that fails in the browser fails the test", async () => {

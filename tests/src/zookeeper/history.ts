@@ -8,7 +8,7 @@ import { writeFileSync } from "node:fs";
 import path from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { judge, Recorder, type Request } from "../../../lab/dist/judge/index.js";
+import { judge, Recorder, type Request } from "../../../lab/simulator/dist/judge/index.js";
 import {
   ConnectionClosed,
   RawClient,

@@ -8,13 +8,14 @@ import { fileURLToPath } from "node:url";
 import { Program, type Ran, run } from "./programs.ts";
 
 /** The `quorate` command of this checkout. */
-export const COMMAND: string = commandIn(fileURLToPath(new URL("../..", import.meta.url)));
+export const COMMAND: string = commandIn(fileURLToPath(new URL("../../..", import.meta.url)));
 
 /** The `quorate` command of a built checkout of this repository. */
 export function commandIn(checkout: string): string {
-  const built = path.join(checkout, "package/build/quorate.js");
-  // The upgrade test and some benchmarks also run checkouts from before the package's build was the only one.
-  return fs.existsSync(built) ? built : path.join(checkout, "apps/cli/bin/quorate.mjs");
+  // The upgrade test and some benchmarks also run earlier commits, which have their command in another place.
+  const places = ["dist/quorate.js", "package/build/quorate.js", "apps/cli/bin/quorate.mjs"];
+  const found = places.map((place) => path.join(checkout, place)).find((file) => fs.existsSync(file));
+  return found ?? assert.fail(`${checkout} is not built: run "node tools/setup.mjs" there`);
 }
 
 /** Runs a `quorate` command to its end. */

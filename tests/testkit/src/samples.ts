@@ -32,10 +32,7 @@ const WIDE_VALUES = ["ad02", "818283848526", "818283848586878829", "02c3a9"].map
  */
 export function testSamples<T>(title: string, codec: Codec<T>): void {
   void test(`${title} are encoded as in the stored samples`, () => {
-    const file = new URL(
-      `../../tests/data/samples/${title.toLowerCase().replaceAll(/\W+/g, "-")}.txt`,
-      import.meta.url,
-    );
+    const file = new URL(`../../data/samples/${title.toLowerCase().replaceAll(/\W+/g, "-")}.txt`, import.meta.url);
     const covered = new Set<string>();
     for (const line of fs.existsSync(file) ? fs.readFileSync(file, "utf8").trimEnd().split("\n") : []) {
       const value = decode(codec, Buffer.from(line.split(" ")[0]!, "hex"));

@@ -44,7 +44,7 @@ export async function storedFolder(
 }
 
 async function stored(name: string, make: () => Promise<string | Uint8Array>): Promise<Buffer> {
-  const file = new URL(`../../tests/data/${name}`, import.meta.url);
+  const file = new URL(`../../data/${name}`, import.meta.url);
   if (process.env["QUORATE_SAMPLES"] === "write" && !fs.existsSync(file)) fs.writeFileSync(file, await make());
   assert.ok(fs.existsSync(file), `write the sample ${name} with QUORATE_SAMPLES=write`);
   return fs.readFileSync(file);

@@ -41,7 +41,7 @@ export interface StoredTables {
 export async function restoreTables({ tables, version, url, fill }: StoredTables): Promise<void> {
   const isPostgres = url.startsWith("postgres");
   const name = `${tables.part}-${version}.${isPostgres ? "postgres" : "mysql"}.sql`;
-  const file = new URL(`../../tests/data/tables/${name}`, import.meta.url);
+  const file = new URL(`../../data/tables/${name}`, import.meta.url);
   const code = tables.statements.join(";").replaceAll(/--.*|\s/g, "");
   const header = `-- statements ${createHash("sha256").update(code).digest("hex").slice(0, 16)}\n`;
   if (process.env["QUORATE_SAMPLES"] === "write" && version === tables.version && !fs.existsSync(file)) {

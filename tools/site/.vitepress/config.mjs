@@ -1,6 +1,6 @@
 import { slug } from "github-slugger";
 
-import { rewritten } from "../../tools/build/rewrite.mjs";
+import { rewritten } from "../../build/rewrite.mjs";
 import { typeHovers } from "../hovers.mjs";
 import { sidebar } from "../pages.mjs";
 import { searchOptions } from "../search.mjs";

@@ -8,7 +8,7 @@ import {
   oneThirdReport,
   reorganisationsReport,
   selfishMiningReport,
-} from "@quorate/specs/blockchain-experiments";
+} from "@quorate/subjects/blockchain-experiments";
 
 import type { Experiments } from "./experiment.ts";
 

@@ -12,7 +12,7 @@ import {
   plantedOf,
   type Settings,
   undetectableBugs,
-} from "@quorate/specs/models";
+} from "@quorate/subjects/models";
 
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";

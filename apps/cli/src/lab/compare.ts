@@ -5,7 +5,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import path from "node:path";
 
-import { comparison, type Section } from "@quorate/specs/comparison";
+import { comparison, type Section } from "@quorate/subjects/comparison";
 
 import { EXIT, type ExitStatus, usage } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";

@@ -3,7 +3,7 @@
 import { parentPort } from "node:worker_threads";
 
 import { encodeRun, examine } from "@quorate/lab";
-import { findPlanted, plantedOf } from "@quorate/specs/models";
+import { findPlanted, plantedOf } from "@quorate/subjects/models";
 
 import { loadSubject } from "./subjects.ts";
 

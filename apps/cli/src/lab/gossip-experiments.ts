@@ -8,7 +8,7 @@ import {
   lifeguardReport,
   scaleReport,
   stormReport,
-} from "@quorate/specs/gossip-experiments";
+} from "@quorate/subjects/gossip-experiments";
 
 import type { ExperimentFlags, Experiments } from "./experiment.ts";
 

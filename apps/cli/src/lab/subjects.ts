@@ -15,7 +15,7 @@ const SERVICES = new Map<string, () => Promise<{ readonly subject: Subject }>>([
 
 /** Lists the names of the protocols and services. */
 export async function subjectNames(): Promise<readonly string[]> {
-  const { catalogue } = await import("@quorate/specs");
+  const { catalogue } = await import("@quorate/subjects");
   return [...catalogue.map(({ name }) => name), ...SERVICES.keys()];
 }
 
@@ -27,5 +27,5 @@ export async function loadSubject(name: string): Promise<Subject | undefined> {
   }
   // Each worker thread calls this function, so it loads the built-in protocols only if one of them is wanted.
   const service = await SERVICES.get(name)?.();
-  return service?.subject ?? (await import("@quorate/specs")).subjectNamed(name);
+  return service?.subject ?? (await import("@quorate/subjects")).subjectNamed(name);
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
-import { CellServer } from "@quorate/locks";
+import { CellServer } from "@quorate/chubby-protocol";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 

@@ -4,7 +4,7 @@ import { commitInvariants, ThreePhaseCommit, TwoPhaseCommit } from "@quorate/com
 import { paxosFormat, paxosInvariants } from "@quorate/consensus/paxos";
 import { raftFormat, raftInvariants } from "@quorate/consensus/raft";
 import { zabFormat, zabInvariants } from "@quorate/consensus/zab";
-import { commitModel, paxosModel, raftModel, siteFormat, zabModel } from "@quorate/specs/models";
+import { commitModel, paxosModel, raftModel, siteFormat, zabModel } from "@quorate/subjects/models";
 
 import { type Walk, walkOf } from "./walk.ts";
 

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { conformance } from "@quorate/kernel/conformance";
 
 /** The root of the repository, relative to the compiled file. */
-const ROOT = new URL("../../../", import.meta.url);
+const ROOT = new URL("../../../../", import.meta.url);
 
 /**
  * The documents to check. Each of their TypeScript blocks must quote a marked region of a source file, and the line
@@ -14,8 +14,8 @@ const ROOT = new URL("../../../", import.meta.url);
 const DOCUMENTS = [
   "docs/guides/lab.md",
   "docs/internals/adding-a-protocol.md",
-  "kernel/README.md",
-  "lab/README.md",
+  "protocols/kernel/README.md",
+  "lab/simulator/README.md",
   "protocols/clocks/README.md",
   "protocols/crdt/README.md",
   "protocols/consensus/README.md",
@@ -50,7 +50,7 @@ for (const path of DOCUMENTS) {
 }
 
 test("every rule that the conformance suite tests is documented", () => {
-  const rules = [...read("kernel/PROTOCOL.md").matchAll(/^## (K\d+) /gm)].map(([, rule]) => rule);
+  const rules = [...read("protocols/kernel/PROTOCOL.md").matchAll(/^## (K\d+) /gm)].map(([, rule]) => rule);
   assert.deepEqual(
     rules,
     rules.map((_, i) => `K${i + 1}`),

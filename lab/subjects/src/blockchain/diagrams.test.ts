@@ -17,7 +17,7 @@ import type { SimMessage, SimVocabulary } from "./sim-node.ts";
 import { proofOfStake } from "./stake.ts";
 import { proofOfWork } from "./work.ts";
 
-const DIRECTORY = new URL("../../../docs/internals/protocols/diagrams/", import.meta.url);
+const DIRECTORY = new URL("../../../../docs/internals/protocols/diagrams/", import.meta.url);
 
 function check(name: string, title: string, draw: () => Recorder): void {
   test(`the diagram ${name} shows what the engine does`, () => {

@@ -11,7 +11,7 @@ import { COMMITS } from "./commits.ts";
 import { LOGS } from "./logs.ts";
 import { comparison, PROTOCOLS } from "./sections.ts";
 
-const ROOT = new URL("../../../", import.meta.url);
+const ROOT = new URL("../../../../", import.meta.url);
 const PLOTS = new URL("docs/start/plots/", ROOT);
 const INCLUDED = /<!-- quorate compare (\S+) -->\n[^]*?<!-- end -->/g;
 const COMPARING = ["docs/start/which-protocol.md", "docs/reference/comparison.md"];

@@ -13,7 +13,7 @@ import {
   Session,
   type SessionState,
   type Step,
-} from "@quorate/locks";
+} from "@quorate/chubby-protocol";
 
 import { type Planted, planted } from "../log/planted.ts";
 

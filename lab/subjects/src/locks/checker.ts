@@ -4,7 +4,7 @@
  */
 
 import type { Broken, NodeId } from "@quorate/kernel";
-import type { Cell } from "@quorate/locks";
+import type { Cell } from "@quorate/chubby-protocol";
 
 import type { ClientNode } from "./client-node.ts";
 

@@ -5,7 +5,7 @@
 
 import type { Context, NodeId, Process, RequestId } from "@quorate/kernel";
 import type { Bug } from "@quorate/lab";
-import type { Answer, Call, Session, SessionSettings, SessionState } from "@quorate/locks";
+import type { Answer, Call, Session, SessionSettings, SessionState } from "@quorate/chubby-protocol";
 
 import type { CellVocabulary, ClientNote, Operation } from "./vocabulary.ts";
 

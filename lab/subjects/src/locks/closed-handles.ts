@@ -7,7 +7,7 @@
  */
 
 import type { Broken } from "@quorate/kernel";
-import type { Cell } from "@quorate/locks";
+import type { Cell } from "@quorate/chubby-protocol";
 
 export class ClosedHandles {
   /** For each live session, whether each of its handles is open, by handle number. */

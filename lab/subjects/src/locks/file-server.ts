@@ -5,7 +5,7 @@
 
 import type { Context, NodeId, Process, RequestId } from "@quorate/kernel";
 import type { Bug } from "@quorate/lab";
-import { parseSequencer } from "@quorate/locks";
+import { parseSequencer } from "@quorate/chubby-protocol";
 
 import type { CellVocabulary, Written } from "./vocabulary.ts";
 

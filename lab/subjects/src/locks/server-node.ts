@@ -14,7 +14,7 @@ import {
   type Process,
   type RequestId,
 } from "@quorate/kernel";
-import { type Cell, type CellResult, type CellServer, type Effect, Step } from "@quorate/locks";
+import { type Cell, type CellResult, type CellServer, type Effect, Step } from "@quorate/chubby-protocol";
 
 import type { CellVocabulary, CellReplica } from "./vocabulary.ts";
 

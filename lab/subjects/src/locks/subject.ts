@@ -7,7 +7,7 @@ import { Replica, REPLICA_DEFAULTS, replicaFormat, type StateMachine } from "@qu
 import { MultiPaxos, multiPaxosDefaults, type MultiPaxosVocabulary, paxosFormat } from "@quorate/consensus/paxos";
 import { type Format, plainText } from "@quorate/kernel";
 import type { Cluster, Parameters, Settings, Subject } from "@quorate/lab";
-import type { Cell, CellResult, SessionSettings } from "@quorate/locks";
+import type { Cell, CellResult, SessionSettings } from "@quorate/chubby-protocol";
 
 import { cellBugs, PRODUCTION } from "./bugs.ts";
 import { ClientNode, ForgetsLocks, FORGETS_LOCKS } from "./client-node.ts";

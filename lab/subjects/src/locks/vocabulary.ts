@@ -3,7 +3,7 @@
 import type { ReplicaVocabulary } from "@quorate/consensus";
 import type { MultiPaxosVocabulary } from "@quorate/consensus/paxos";
 import type { NodeId, VocabularyOf } from "@quorate/kernel";
-import type { Answer, Call, CellResult } from "@quorate/locks";
+import type { Answer, Call, CellResult } from "@quorate/chubby-protocol";
 
 /** The message, request and other types of the replica that runs on each server. */
 export type CellReplica = ReplicaVocabulary<MultiPaxosVocabulary, CellResult>;

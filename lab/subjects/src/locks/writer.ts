@@ -4,7 +4,7 @@
  */
 
 import type { Context, NodeId, RequestId } from "@quorate/kernel";
-import { sequencerText } from "@quorate/locks";
+import { sequencerText } from "@quorate/chubby-protocol";
 
 import { LOCK } from "./checker.ts";
 import { ClientNode } from "./client-node.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { decode, encode } from "@quorate/kernel";
-import { Cell, type CellResult, commandCodec } from "@quorate/locks";
+import { Cell, type CellResult, commandCodec } from "@quorate/chubby-protocol";
 
 import { cellBugs } from "../locks/bugs.ts";
 import { LOCK_MODELS } from "./lock-rows.ts";

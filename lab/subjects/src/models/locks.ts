@@ -5,7 +5,7 @@
 
 import { type Context, copy, type NodeId, type Process } from "@quorate/kernel";
 import { type Action, type Ask, type History, type Model, Path } from "@quorate/lab/checker";
-import { type Cell, type CellServer, type Effect, type SessionSettings, Step } from "@quorate/locks";
+import { type Cell, type CellServer, type Effect, type SessionSettings, Step } from "@quorate/chubby-protocol";
 
 import { type CellClasses, PRODUCTION } from "../locks/bugs.ts";
 import { ClientNode, isClientNote } from "../locks/client-node.ts";

@@ -135,7 +135,7 @@ export const initialize: InitializeHook<number> = (index) => {
  * instead.
  */
 export const resolve: ResolveHook = (specifier, context, next) => {
-  const compiled = new URL("../../../package/dist/entries/testing.js", import.meta.url);
+  const compiled = new URL("../../../../package/dist/testing.js", import.meta.url);
   return next(specifier === "quorate/testing" ? compiled.href : specifier, context);
 };
 

@@ -1,7 +1,7 @@
 /**
  * Runs many seeds of the recipes' simulations. This is faster than the tests, because `node:test` tracks every promise.
  *
- *     node client/dist/simulation/run.fixture.js --seeds 10000 [RECIPE ...]
+ *     node libraries/client/dist/simulation/run.fixture.js --seeds 10000 [RECIPE ...]
  *
  * `--from` sets the first seed, and `--bug` plants the bug at that index of `BUGS`.
  */

@@ -9,7 +9,7 @@ import { EventEmitter } from "node:events";
 import { checkTimeout, QuorateError } from "@quorate/calls";
 import { checkOptionNames, type OptionNames, shownValue, unreachable } from "@quorate/kernel";
 import { CLOCK_TOLERANCE_MS } from "@quorate/mesh";
-import { packageFault } from "@quorate/service/optional-packages";
+import { packageFault } from "@quorate/net/optional-packages";
 import { type Namespace, Server, type ServerOptions, type Socket } from "socket.io";
 
 import { Mesh } from "../mesh.ts";

@@ -7,8 +7,8 @@ import { test, type TestContext } from "node:test";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
-import { open } from "../entries/consensus.ts";
-import { Documents, Node } from "../entries/node.ts";
+import { open } from "@quorate/package/consensus";
+import { Documents, Node } from "@quorate/package/node";
 
 /**
  * The ways to embed a node. Each function starts one without `onFatal`, and returns a function that writes to its log.

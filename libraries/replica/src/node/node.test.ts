@@ -4,7 +4,7 @@ import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 
-import { Node } from "../entries/node.ts";
+import { Node } from "@quorate/package/node";
 
 test("a machine keeps its state over restarts, beside the services of the node", async (t) => {
   const dataDir = await mkdtemp(path.join(os.tmpdir(), "quorate-node-"));

@@ -6,7 +6,7 @@ import { type CallOptions, checkCall, type CloseOptions, closeTimeout, QuorateEr
 import { type OptionNames, refuseOptions } from "@quorate/kernel";
 import type { RunningNode } from "@quorate/server";
 
-import { connect, type ConnectOptions, type Quorate } from "../entries/index.ts";
+import { connect, type ConnectOptions, type Quorate } from "@quorate/client";
 import { CLOSE_MS } from "../open/lifetime.ts";
 import { ChangeListeners, type StateChangeEvent } from "../replicate/change-events.ts";
 import { hostForwarding } from "../replicate/forwarding.ts";

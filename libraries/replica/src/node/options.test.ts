@@ -7,8 +7,8 @@ import { ownAddress } from "@quorate/testkit/addresses";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 
 import { recordingLog } from "../conventions.fixture.ts";
-import { Doc, SharedText } from "../entries/crdt.ts";
-import { Documents, hookHandler, Node, postgresHooks } from "../entries/node.ts";
+import { Doc, SharedText } from "@quorate/package/crdt";
+import { Documents, hookHandler, Node, postgresHooks } from "@quorate/package/node";
 import { settingsOf } from "./options.ts";
 
 const secret = "a secret of enough characters";

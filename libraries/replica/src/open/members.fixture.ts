@@ -15,7 +15,7 @@ import {
   type OpenOptions,
   Refusal,
   type RunningReplica,
-} from "../entries/consensus.ts";
+} from "@quorate/package/consensus";
 
 /** A list of lines. Its asynchronous `apply` has two halves, and asserts that nothing else happens between them. */
 export class Journal implements Machine<string, number> {

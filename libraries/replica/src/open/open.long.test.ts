@@ -8,7 +8,7 @@ import { atEnd } from "@quorate/testkit/cleanup";
 import { usedBytes } from "@quorate/testkit/memory";
 import { DEADLINE_MS, until } from "@quorate/testkit/wait";
 
-import { broadcastChannelTransport, type Chunks, memoryStorage, open } from "../entries/consensus.ts";
+import { broadcastChannelTransport, type Chunks, memoryStorage, open } from "@quorate/package/consensus";
 import { Journal, Members, StoredJournal } from "./members.fixture.ts";
 
 const NAMES = ["a", "b", "c"];

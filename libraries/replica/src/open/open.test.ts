@@ -8,7 +8,7 @@ import v8 from "node:v8";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
-import { open, Refusal } from "../entries/consensus.ts";
+import { open, Refusal } from "@quorate/package/consensus";
 import { encoded, Journal, Members, StoredJournal } from "./members.fixture.ts";
 
 function gate(): { readonly opened: Promise<void>; readonly open: () => void } {

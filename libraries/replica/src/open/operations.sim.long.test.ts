@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { simulate, type TestContext } from "../entries/testing.ts";
+import { simulate, type TestContext } from "@quorate/package/testing";
 import {
   addressesOf,
   backupWith,

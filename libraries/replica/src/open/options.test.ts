@@ -7,8 +7,8 @@ import { test } from "node:test";
 import { until } from "@quorate/testkit/wait";
 
 import { recordingLog } from "../conventions.fixture.ts";
-import { broadcastChannelTransport, memoryStorage, open, webSocketTransport } from "../entries/consensus.ts";
-import { json, type Process, run, transportConformance, type VocabularyOf } from "../entries/process.ts";
+import { broadcastChannelTransport, memoryStorage, open, webSocketTransport } from "@quorate/package/consensus";
+import { json, type Process, run, transportConformance, type VocabularyOf } from "@quorate/package/process";
 
 let clusters = 0;
 

@@ -10,7 +10,7 @@ import { encode } from "@quorate/kernel";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
-import { backupOf, type Chunks, memoryStorage, type Storage } from "../entries/consensus.ts";
+import { backupOf, type Chunks, memoryStorage, type Storage } from "@quorate/package/consensus";
 import { Applier } from "./applier.ts";
 import { writeBackup } from "./backup-format.ts";
 import { loadInitialState } from "./initial-state.ts";

@@ -11,7 +11,7 @@ import { testSamples } from "@quorate/testkit/samples";
 import { storedFolder } from "@quorate/testkit/stored-files";
 import { DEADLINE_MS } from "@quorate/testkit/wait";
 
-import { messagePortTransport, open, type OpenOptions, type Storage } from "../entries/consensus.ts";
+import { messagePortTransport, open, type OpenOptions, type Storage } from "@quorate/package/consensus";
 import { contentsCodec } from "./backup-format.ts";
 import { Journal } from "./members.fixture.ts";
 import { commandCodec, headerCodec } from "./snapshots.ts";

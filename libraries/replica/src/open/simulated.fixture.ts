@@ -10,8 +10,8 @@ import {
   type RunningReplica,
   type Storage,
   type Transport,
-} from "../entries/consensus.ts";
-import { type Host, io, type Self, simulate, type TestContext } from "../entries/testing.ts";
+} from "@quorate/package/consensus";
+import { type Host, io, type Self, simulate, type TestContext } from "@quorate/package/testing";
 
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 

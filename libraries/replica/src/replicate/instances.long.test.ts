@@ -7,7 +7,7 @@ import { ownAddress } from "@quorate/testkit/addresses";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { until } from "@quorate/testkit/wait";
 
-import { type JsonMachine, Node, type StateChange } from "../entries/node.ts";
+import { type JsonMachine, Node, type StateChange } from "@quorate/package/node";
 
 const NAMES = ["n1", "n2", "n3"] as const;
 const PATIENT = { timeoutMs: 120_000 };

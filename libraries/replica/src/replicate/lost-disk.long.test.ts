@@ -7,8 +7,8 @@ import { test } from "node:test";
 import { ownAddress } from "@quorate/testkit/addresses";
 import { until } from "@quorate/testkit/wait";
 
-import { Doc, SharedText } from "../entries/crdt.ts";
-import { Documents } from "../entries/node.ts";
+import { Doc, SharedText } from "@quorate/package/crdt";
+import { Documents } from "@quorate/package/node";
 
 const NAMES = ["n1", "n2", "n3"];
 

@@ -8,7 +8,7 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import type { QuorateError } from "@quorate/calls";
 import { copyDataDirectory } from "@quorate/testkit/cleanup";
-import { type JsonMachine, Node, type StateChange, type StateChangeEvent } from "../entries/node.ts";
+import { type JsonMachine, Node, type StateChange, type StateChangeEvent } from "@quorate/package/node";
 
 const directory = mkdtempSync(path.join(os.tmpdir(), "quorate-replicate-"));
 after(() => rm(directory, { recursive: true }));

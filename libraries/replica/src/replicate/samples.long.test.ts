@@ -7,7 +7,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import { testSamples } from "@quorate/testkit/samples";
 import { storedFolder, storedJson } from "@quorate/testkit/stored-files";
 
-import { Node } from "../entries/node.ts";
+import { Node } from "@quorate/package/node";
 import { EditMachine } from "./edit-machine.ts";
 import { messages } from "./forwarding.ts";
 import { type Entry, Instance } from "./instance.fixture.ts";

@@ -5,7 +5,7 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 
-import { Node } from "../entries/node.ts";
+import { Node } from "@quorate/package/node";
 
 const [name = "", dataDir = "", cluster = "", step = ""] = process.argv.slice(2);
 // The cast is safe because the test created this JSON.

@@ -4,7 +4,7 @@
 
 import { createInterface } from "node:readline";
 
-import { commitCodecs, PaxosCommit, ThreePhaseCommit, TwoPhaseCommit } from "../entries/commit.ts";
+import { commitCodecs, PaxosCommit, ThreePhaseCommit, TwoPhaseCommit } from "@quorate/package/commit";
 import {
   lan,
   plainWire,
@@ -15,8 +15,8 @@ import {
   serfDefaults,
   Swim,
   swimCodecs,
-} from "../entries/gossip.ts";
-import { type Codecs, type Process, run, type Vocabulary } from "../entries/process.ts";
+} from "@quorate/package/gossip";
+import { type Codecs, type Process, run, type Vocabulary } from "@quorate/package/process";
 
 const [protocol = "", name = "", host = "", dataDir = ""] = process.argv.slice(2);
 const names = ["a", "b", "c"];

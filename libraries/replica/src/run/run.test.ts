@@ -5,7 +5,7 @@ import { test, type TestContext } from "node:test";
 import { decode, encode, MalformedInput, text } from "@quorate/kernel";
 import { until } from "@quorate/testkit/wait";
 
-import { commitCodecs, TwoPhaseCommit } from "../entries/commit.ts";
+import { commitCodecs, TwoPhaseCommit } from "@quorate/package/commit";
 import {
   broadcastChannelTransport,
   type Context,
@@ -15,7 +15,7 @@ import {
   run,
   type RunOptions,
   type VocabularyOf,
-} from "../entries/process.ts";
+} from "@quorate/package/process";
 
 type V = VocabularyOf<{ Message: number; Record: unknown; Request: unknown; Response: number; Output: number }>;
 

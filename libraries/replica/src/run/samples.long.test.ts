@@ -10,12 +10,12 @@ import { testSamples } from "@quorate/testkit/samples";
 import { storedFolder, storedJson } from "@quorate/testkit/stored-files";
 import { until } from "@quorate/testkit/wait";
 
-import { chainCodecs, ed25519Crypto, ed25519Signer } from "../entries/blockchain.ts";
-import * as clocks from "../entries/clocks.ts";
-import { commitCodecs, type CommitOutput, TwoPhaseCommit } from "../entries/commit.ts";
-import { synodCodecs } from "../entries/consensus.ts";
-import { plumtreeCodecs, serfCodecs } from "../entries/gossip.ts";
-import { messagePortTransport, run } from "../entries/process.ts";
+import { chainCodecs, ed25519Crypto, ed25519Signer } from "@quorate/package/blockchain";
+import * as clocks from "@quorate/package/clocks";
+import { commitCodecs, type CommitOutput, TwoPhaseCommit } from "@quorate/package/commit";
+import { synodCodecs } from "@quorate/package/consensus";
+import { plumtreeCodecs, serfCodecs } from "@quorate/package/gossip";
+import { messagePortTransport, run } from "@quorate/package/process";
 
 testSamples("messages of the synod", synodCodecs.messages);
 testSamples("records of the synod", synodCodecs.records);

@@ -6,8 +6,8 @@ import os from "node:os";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 
-import { connect, type Lock, type Quorate } from "../entries/index.ts";
-import { Cluster, type ClusterOptions } from "../entries/testing.ts";
+import { connect, type Lock, type Quorate } from "@quorate/package/index";
+import { Cluster, type ClusterOptions } from "@quorate/package/testing";
 
 async function start(
   t: TestContext,

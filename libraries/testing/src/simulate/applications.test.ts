@@ -9,7 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import zlib from "node:zlib";
 
-import { io, simulate } from "../entries/testing.ts";
+import { io, simulate } from "@quorate/package/testing";
 import { type Body, failureOf } from "./failure.fixture.ts";
 
 const CALM = { seeds: 3, faults: [] } as const;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { simulate, SimulationFailure } from "../entries/testing.ts";
+import { simulate, SimulationFailure } from "@quorate/package/testing";
 
 const SCRIPTED = { seeds: 2, faults: [] } as const;
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 
-import { simulate, type SimulateOptions, SimulationFailure, type TestContext } from "../entries/testing.ts";
+import { simulate, type SimulateOptions, SimulationFailure, type TestContext } from "@quorate/package/testing";
 
 export type Body = (context: TestContext) => unknown;
 

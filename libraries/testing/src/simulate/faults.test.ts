@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
-import { io, simulate } from "../entries/testing.ts";
+import { io, simulate } from "@quorate/package/testing";
 
 const CALM = { seeds: 3, faults: [] } as const;
 

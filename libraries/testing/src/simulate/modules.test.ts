@@ -8,7 +8,7 @@ import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { inspect } from "node:util";
 
-import { simulate } from "../entries/testing.ts";
+import { simulate } from "@quorate/package/testing";
 import { type Body, failureOf } from "./failure.fixture.ts";
 
 const CALM = { seeds: 2, faults: [] } as const;

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { simulate } from "../entries/testing.ts";
+import { simulate } from "@quorate/package/testing";
 import { type Body, failureOf } from "./failure.fixture.ts";
 
 async function withSeed<Result>(seed: number, task: () => Promise<Result>): Promise<Result> {

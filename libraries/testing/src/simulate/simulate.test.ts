@@ -13,7 +13,7 @@ import { promisify } from "node:util";
 
 import type { TraceFile } from "@quorate/lab";
 
-import { simulate, type SimulateOptions, SimulationFailure, type TestContext } from "../entries/testing.ts";
+import { simulate, type SimulateOptions, SimulationFailure, type TestContext } from "@quorate/package/testing";
 
 type Body = (context: TestContext) => unknown;
 

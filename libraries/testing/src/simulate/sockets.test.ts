@@ -13,7 +13,7 @@ import tls from "node:tls";
 import { until } from "@quorate/testkit/wait";
 import { WebSocket, WebSocketServer } from "ws";
 
-import { simulate } from "../entries/testing.ts";
+import { simulate } from "@quorate/package/testing";
 import { failureOf } from "./failure.fixture.ts";
 
 const CALM = { seeds: 3, faults: [] } as const;

@@ -3,7 +3,7 @@
 import fs from "node:fs";
 
 import { messageOf } from "@quorate/kernel";
-import { installCommand, type OptionalPackage, packageFault } from "@quorate/service/optional-packages";
+import { installCommand, type OptionalPackage, packageFault } from "@quorate/net/optional-packages";
 
 import type { HttpParticipant } from "./http.ts";
 import type { MariaDbParticipant } from "./mariadb.ts";

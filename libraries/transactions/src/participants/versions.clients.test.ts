@@ -1,6 +1,6 @@
 /**
- * Which versions of our tables a starting instance accepts. client/src/store/upgrade.clients.test.ts tests an upgrade
- * under load.
+ * Which versions of our tables a starting instance accepts. libraries/client/src/store/upgrade.clients.test.ts tests an
+ * upgrade under load.
  */
 
 import assert from "node:assert/strict";

@@ -8,8 +8,8 @@
  *
  * The process has no requests and responses between nodes. Each node sends its peers a {@link Report} of all that it
  * knows. After any input it goes through the rules in {@link Admission.onIdle}, stores what it has concluded, and
- * outputs its {@link AdmissionStatus}. Reports and outputs wait for the disk (rule K4 of kernel/PROTOCOL.md), so nobody
- * acts on what a crash could undo.
+ * outputs its {@link AdmissionStatus}. Reports and outputs wait for the disk (rule K4 of protocols/kernel/PROTOCOL.md),
+ * so nobody acts on what a crash could undo.
  */
 
 import { demand, type NodeId, type Process, type RequestId } from "@quorate/kernel";

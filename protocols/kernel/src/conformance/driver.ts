@@ -91,7 +91,7 @@ export interface Cluster {
 
 /** A test of one rule. */
 export interface Case {
-  /** The number of the rule in `kernel/PROTOCOL.md` that the case tests, such as "K4". */
+  /** The number of the rule in `protocols/kernel/PROTOCOL.md` that the case tests, such as "K4". */
   readonly rule: string;
   /** The name of the case: a sentence that states a fact. It is unique in the suite. */
   readonly title: string;

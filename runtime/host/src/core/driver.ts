@@ -1,6 +1,6 @@
 /**
  * Runs one protocol process in production. The driver calls the process's handlers one at a time, and carries out their
- * effects on the node's shared write-ahead log, transport and clock, as `kernel/PROTOCOL.md` demands.
+ * effects on the node's shared write-ahead log, transport and clock, as `protocols/kernel/PROTOCOL.md` demands.
  *
  * Its main job is the write-ahead rule (K4). A message, reply or output is held back until the records persisted before
  * it are on disk, and the held effects are then released in order.

@@ -2,7 +2,7 @@
 
 import { CALL_OPTIONS, type CallOptions, type Limit, limited } from "@quorate/calls";
 import { checkChoice, checkOptionNames, checkTypes, shownValue } from "@quorate/kernel";
-import { type Acl, FILE_BYTES, type LockMode } from "@quorate/locks";
+import { type Acl, FILE_BYTES, type LockMode } from "@quorate/chubby-protocol";
 
 import { ChubbyError, late } from "./errors.ts";
 

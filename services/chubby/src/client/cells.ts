@@ -5,7 +5,7 @@
 
 import type { CallOptions, CloseOptions } from "@quorate/calls";
 import { checkText } from "@quorate/kernel";
-import type { Stat } from "@quorate/locks";
+import type { Stat } from "@quorate/chubby-protocol";
 
 import { Chubby, type OpenFileOptions } from "./chubby.ts";
 import { ChubbyError } from "./errors.ts";

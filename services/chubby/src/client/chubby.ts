@@ -37,7 +37,7 @@ import {
   SESSION_DEFAULTS,
   type SessionSettings,
   type Stat,
-} from "@quorate/locks";
+} from "@quorate/chubby-protocol";
 import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 
 import { base64Of, checkAcl, modeOf, withLimit } from "./arguments.ts";

@@ -1,5 +1,5 @@
 import { type CallOutcome, QuorateError, type QuorateErrorCode } from "@quorate/calls";
-import type { RefusalCode } from "@quorate/locks";
+import type { RefusalCode } from "@quorate/chubby-protocol";
 
 /** `unreachable`: no master has answered in time. `closed`: the client or the file was closed. */
 export type ChubbyReason = RefusalCode | "unreachable" | "closed";

@@ -1,4 +1,4 @@
-export { parseSequencer, type Sequencer } from "@quorate/locks";
+export { parseSequencer, type Sequencer } from "@quorate/chubby-protocol";
 
 export { Cells, LOCAL, parseCellName } from "./cells.ts";
 export { Chubby, type ChubbyOptions, type FileLockStatus, type OpenFileOptions } from "./chubby.ts";

@@ -1,6 +1,12 @@
 /** Keeps a client's session alive by sending KeepAlives, and reports changes of its state. */
 
-import { type HandleEvent, longestHoldMs, Session, type SessionSettings, type SessionState } from "@quorate/locks";
+import {
+  type HandleEvent,
+  longestHoldMs,
+  Session,
+  type SessionSettings,
+  type SessionState,
+} from "@quorate/chubby-protocol";
 
 import type { SuspendAwareClock } from "./clock.ts";
 import type { JsonAnswer, MasterClient } from "./master-client.ts";

@@ -10,7 +10,7 @@ import {
   QuorateError,
   requestMs,
 } from "@quorate/calls";
-import type { Answer } from "@quorate/locks";
+import type { Answer } from "@quorate/chubby-protocol";
 
 import { type CallResponse, CallSocket, type CallSocketOptions } from "./call-socket.ts";
 import { ChubbyError, type ChubbyReason, closed, hasReason, isRead, refusal } from "./errors.ts";

@@ -5,7 +5,7 @@
  */
 
 import { pause } from "@quorate/calls";
-import type { Stat } from "@quorate/locks";
+import type { Stat } from "@quorate/chubby-protocol";
 
 import { Chubby, type ChubbyOptions } from "./chubby.ts";
 import { ChubbyError } from "./errors.ts";

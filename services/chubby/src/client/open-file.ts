@@ -15,7 +15,7 @@ import {
   pause,
 } from "@quorate/calls";
 import { checkText, checkWholeNumber, OneAtATime, type OptionNames } from "@quorate/kernel";
-import { type Acl, type EventName, type LockMode, sequencerText, type Stat } from "@quorate/locks";
+import { type Acl, type EventName, type LockMode, sequencerText, type Stat } from "@quorate/chubby-protocol";
 import type { Log } from "@quorate/net/log";
 
 import { base64Of, checkAcl, modeOf, withLimit } from "./arguments.ts";

@@ -13,7 +13,7 @@ import {
   LOCK_MODES,
   type RefusalCode,
   RIGHTS,
-} from "@quorate/locks";
+} from "@quorate/chubby-protocol";
 import * as v from "valibot";
 
 const MAX_DELAY_MS = 60_000;

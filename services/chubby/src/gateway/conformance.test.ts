@@ -3,7 +3,7 @@ import { suite, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
 import { type GatewayClient, gatewayConformance, type Reported } from "@quorate/service/conformance";
-import { Cell, type CellResult } from "@quorate/locks";
+import { Cell, type CellResult } from "@quorate/chubby-protocol";
 import type { Address } from "@quorate/net";
 
 import { serve, SETTINGS } from "../cell.fixture.ts";

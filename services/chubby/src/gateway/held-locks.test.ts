@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { encode } from "@quorate/kernel";
-import { Cell, type CellOp, commandCodec } from "@quorate/locks";
+import { Cell, type CellOp, commandCodec } from "@quorate/chubby-protocol";
 
 import { heldLocks } from "./held-locks.ts";
 

@@ -1,6 +1,6 @@
 /** The locks of a cell, for the status page. */
 
-import { type Cell, isAllowed } from "@quorate/locks";
+import { type Cell, isAllowed } from "@quorate/chubby-protocol";
 import { LISTED_PARTICIPANTS, lockPage, type LockQuery, previewOf, withAncestors } from "@quorate/service";
 import type { LockListing, Participant } from "@quorate/service/view-responses";
 

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 
-import { OPERATOR } from "@quorate/locks";
+import { OPERATOR } from "@quorate/chubby-protocol";
 
 import type { Caller } from "./call-port.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { encode } from "@quorate/kernel";
-import { Cell, type CellOp, commandCodec, INTERESTS, type OpenOp, RIGHTS } from "@quorate/locks";
+import { Cell, type CellOp, commandCodec, INTERESTS, type OpenOp, RIGHTS } from "@quorate/chubby-protocol";
 import { retainedBy } from "@quorate/testkit/memory";
 
 const COUNT = 9000;

@@ -3,7 +3,7 @@ import type { Socket } from "node:dgram";
 import { Resolver } from "node:dns/promises";
 import { test } from "node:test";
 
-import { Cell, type CellOp, commandCodec, type OpenOp } from "@quorate/locks";
+import { Cell, type CellOp, commandCodec, type OpenOp } from "@quorate/chubby-protocol";
 import { encode } from "@quorate/kernel";
 import { encode as encodePacket } from "dns-packet";
 

@@ -7,7 +7,7 @@ import { randomInt } from "node:crypto";
 import { createSocket, type RemoteInfo, type Socket } from "node:dgram";
 import { isIPv4, isIPv6 } from "node:net";
 
-import { type Cell, isAllowed } from "@quorate/locks";
+import { type Cell, isAllowed } from "@quorate/chubby-protocol";
 import { type Address, ListenError } from "@quorate/net";
 import { type Answer, AUTHORITATIVE_ANSWER, decode, encode, encodingLength, type Packet } from "dns-packet";
 

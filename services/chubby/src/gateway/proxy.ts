@@ -7,7 +7,7 @@
  */
 
 import { HttpPort, type HttpResponse, json } from "@quorate/http";
-import { longestHoldMs, SESSION_DEFAULTS } from "@quorate/locks";
+import { longestHoldMs, SESSION_DEFAULTS } from "@quorate/chubby-protocol";
 import type { Address } from "@quorate/net";
 
 import { type Caller, CallPort, relayed } from "./call-port.ts";

@@ -1,6 +1,6 @@
 /**
- * Runs Chubby on one node. It drives the master from `@quorate/locks`, and connects it to the consensus group that
- * replicates the cell and to the clients. Some calls, such as KeepAlives, wait a long time for their answers.
+ * Runs Chubby on one node. It drives the master from `@quorate/chubby-protocol`, and connects it to the consensus group
+ * that replicates the cell and to the clients. Some calls, such as KeepAlives, wait a long time for their answers.
  */
 
 import type { Socket } from "node:net";
@@ -21,7 +21,7 @@ import {
   SESSION_DEFAULTS,
   type SessionSettings,
   Step,
-} from "@quorate/locks";
+} from "@quorate/chubby-protocol";
 
 import { type Caller, type CallHandler, CallPort, relayed } from "./call-port.ts";
 import { CALL_NAMES, type CallName, readCall, readKeepAlives, responseTo } from "./calls.ts";

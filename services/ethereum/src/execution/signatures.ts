@@ -6,7 +6,7 @@
 import { createRequire } from "node:module";
 
 import { bytesToBigInt, calculateSigRecovery, ecrecover, setLengthLeft } from "@ethereumjs/util";
-import { packageFault } from "@quorate/service/optional-packages";
+import { packageFault } from "@quorate/net/optional-packages";
 
 export type Recover = typeof ecrecover;
 

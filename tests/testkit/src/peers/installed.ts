@@ -47,6 +47,6 @@ export function etcdProgram(name: "etcd" | "etcdctl" | "etcdutl"): string {
 
 /** Installs one of the large peers that `npm run peers` omits by default. Does nothing if it is already installed. */
 export function installPeer(peer: string): void {
-  const script = fileURLToPath(new URL("../../../tools/peers.sh", import.meta.url));
+  const script = fileURLToPath(new URL("../../../../tools/peers.sh", import.meta.url));
   execFileSync(script, [peer], { stdio: ["ignore", "ignore", "inherit"] });
 }

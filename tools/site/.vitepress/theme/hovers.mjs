@@ -1,6 +1,6 @@
 /**
- * Shows the type and the description that `site/hovers.mjs` has given to a name, while the pointer is on it or after a
- * tap. All names share one popup, because a page has hundreds of them.
+ * Shows the type and the description that `tools/site/hovers.mjs` has given to a name, while the pointer is on it or
+ * after a tap. All names share one popup, because a page has hundreds of them.
  */
 
 // oxlint-disable-next-line import/no-unassigned-import -- Vite bundles the sheet.

@@ -1,6 +1,6 @@
 /** Proof of authority (Clique, EIP-225). */
 
-import { proofOfAuthority } from "@quorate/specs/proof-of-authority";
+import { proofOfAuthority } from "@quorate/subjects/proof-of-authority";
 
 import type { Display } from "../display.ts";
 import { chainDisplay, chainHeadline } from "./display.ts";

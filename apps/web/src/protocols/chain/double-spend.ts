@@ -5,7 +5,7 @@
  */
 
 import type { NodeId } from "@quorate/kernel";
-import { paymentOf } from "@quorate/specs/blockchain";
+import { paymentOf } from "@quorate/subjects/blockchain";
 
 import type { Frame, FrameNode } from "../../play/frame.ts";
 import type { ActionButton, Goal, Headline } from "../display.ts";

@@ -6,7 +6,13 @@
 import { type Block, type ConsensusState, type Hash, ProofOfStake, type Vote } from "@quorate/blockchain";
 import type { NodeId } from "@quorate/kernel";
 import type { Spectator } from "@quorate/lab";
-import { type SimMessage, type SimRequest, type Payment, paymentOf, transactionsOf } from "@quorate/specs/blockchain";
+import {
+  type SimMessage,
+  type SimRequest,
+  type Payment,
+  paymentOf,
+  transactionsOf,
+} from "@quorate/subjects/blockchain";
 
 import type { Frame } from "../../play/frame.ts";
 import type { ChainProcess } from "./view.ts";

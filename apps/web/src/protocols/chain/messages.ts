@@ -1,6 +1,6 @@
 /** Labels and explanations for the messages of the blockchains. */
 
-import type { SimMessage } from "@quorate/specs/blockchain";
+import type { SimMessage } from "@quorate/subjects/blockchain";
 
 import type { Explained } from "../display.ts";
 

@@ -1,6 +1,6 @@
 /** Proof of stake (Tendermint). */
 
-import { proofOfStake } from "@quorate/specs/proof-of-stake";
+import { proofOfStake } from "@quorate/subjects/proof-of-stake";
 
 import type { Frame } from "../../play/frame.ts";
 import type { Display, Goal, Headline } from "../display.ts";

@@ -2,7 +2,7 @@
  * Draws the story of blockchains: the servers in a row, and below them the blocks, linked into a chain that can fork.
  */
 
-import { paymentOf } from "@quorate/specs/blockchain";
+import { paymentOf } from "@quorate/subjects/blockchain";
 import { Box, Check, CircleDollarSign, Link2, Pickaxe, X } from "lucide";
 
 import type { Point } from "../../stage/shapes.tsx";

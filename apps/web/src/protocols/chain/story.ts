@@ -3,7 +3,7 @@
  * vote, her payment is final at once.
  */
 
-import { paymentOf } from "@quorate/specs/blockchain";
+import { paymentOf } from "@quorate/subjects/blockchain";
 
 import type { Frame } from "../../play/frame.ts";
 import { VISITOR } from "../../stories/line-up.tsx";

@@ -1,7 +1,7 @@
 /** The part of a blockchain node's state that the page shows. */
 
 import type { Address, ConsensusState, Engine, Hash, ObservedChain } from "@quorate/blockchain";
-import type { SimNode } from "@quorate/specs/blockchain";
+import type { SimNode } from "@quorate/subjects/blockchain";
 
 /** A simulated blockchain node: a consensus engine with a minimal execution layer. */
 export type ChainProcess = SimNode<Engine & ObservedChain>;

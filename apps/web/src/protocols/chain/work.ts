@@ -1,6 +1,6 @@
 /** Proof of work (Nakamoto 2008). */
 
-import { proofOfWork } from "@quorate/specs/proof-of-work";
+import { proofOfWork } from "@quorate/subjects/proof-of-work";
 
 import type { Display } from "../display.ts";
 import { chainDisplay, chainHeadline } from "./display.ts";

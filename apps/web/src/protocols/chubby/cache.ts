@@ -1,7 +1,7 @@
 /** Works out which files a Chubby client has cached, and which of them are stale (Burrows 2006, §2.7). */
 
 import type { NodeId } from "@quorate/kernel";
-import { FILES } from "@quorate/specs/chubby";
+import { FILES } from "@quorate/subjects/chubby";
 
 import type { Frame } from "../../play/frame.ts";
 import { stateAt } from "./grace.ts";

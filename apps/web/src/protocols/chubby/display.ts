@@ -4,7 +4,7 @@
  */
 
 import type { NodeId } from "@quorate/kernel";
-import { type CellNode, type CellVocabulary, chubby, FILES, type Operation as Request } from "@quorate/specs/chubby";
+import { type CellNode, type CellVocabulary, chubby, FILES, type Operation as Request } from "@quorate/subjects/chubby";
 
 import type { Frame } from "../../play/frame.ts";
 import type { Sentence } from "../../play/recordable.ts";

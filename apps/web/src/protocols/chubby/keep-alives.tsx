@@ -1,7 +1,7 @@
 /** Draws a client's KeepAlives and their replies as arrows between the client's leases and the master's. */
 
 import type { NodeId } from "@quorate/kernel";
-import type { CellVocabulary } from "@quorate/specs/chubby";
+import type { CellVocabulary } from "@quorate/subjects/chubby";
 import type { ComponentChildren } from "preact";
 
 import type { Frame } from "../../play/frame.ts";

@@ -13,7 +13,7 @@ import {
   LOCK,
   ServerNode,
   type WriteNote,
-} from "@quorate/specs/chubby";
+} from "@quorate/subjects/chubby";
 
 import type { Frame } from "../../play/frame.ts";
 import { Track } from "../../play/track.ts";

@@ -1,6 +1,6 @@
 /** Labels and explanations for the messages of Chubby's clients and servers. */
 
-import type { CellVocabulary } from "@quorate/specs/chubby";
+import type { CellVocabulary } from "@quorate/subjects/chubby";
 
 import type { Explained } from "../display.ts";
 import { innermostType } from "../log/innermost.ts";

@@ -1,6 +1,6 @@
 /** What one node in the Chubby simulation knows about the lock and the files. */
 
-import { type CellNode, ClientNode, FILES, ServerNode } from "@quorate/specs/chubby";
+import { type CellNode, ClientNode, FILES, ServerNode } from "@quorate/subjects/chubby";
 
 export interface CellView {
   readonly role: "master" | "replica" | "client" | "file server";

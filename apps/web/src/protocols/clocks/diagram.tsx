@@ -4,7 +4,7 @@
  */
 
 import type { NodeId } from "@quorate/kernel";
-import { stepText } from "@quorate/specs/vector-clocks";
+import { stepText } from "@quorate/subjects/vector-clocks";
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 

@@ -11,7 +11,7 @@ import {
   type ServerRequest,
   vectorClocks as subject,
   type Write,
-} from "@quorate/specs/vector-clocks";
+} from "@quorate/subjects/vector-clocks";
 import type { ComponentChildren } from "preact";
 
 import type { Frame } from "../../play/frame.ts";

@@ -2,7 +2,7 @@
 
 import type { NodeId } from "@quorate/kernel";
 import type { Spectator } from "@quorate/lab";
-import { type Event, type EventId, isSame } from "@quorate/specs/vector-clocks";
+import { type Event, type EventId, isSame } from "@quorate/subjects/vector-clocks";
 
 import type { Frame } from "../../play/frame.ts";
 import { firstAfter } from "../../play/track.ts";

@@ -1,7 +1,7 @@
 /** Positions the events in the space-time diagram, and works out how each relates to the selected ("marked") event. */
 
 import type { NodeId } from "@quorate/kernel";
-import type { Event } from "@quorate/specs/vector-clocks";
+import type { Event } from "@quorate/subjects/vector-clocks";
 
 import type { Frame } from "../../play/frame.ts";
 import type { Point } from "./history.ts";

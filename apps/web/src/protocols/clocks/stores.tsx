@@ -3,7 +3,7 @@
  * to write and to send.
  */
 
-import { type Copy, isSame, VALUES, type Write } from "@quorate/specs/vector-clocks";
+import { type Copy, isSame, VALUES, type Write } from "@quorate/subjects/vector-clocks";
 import type { ComponentChildren } from "preact";
 
 import type { Frame, FrameNode } from "../../play/frame.ts";

@@ -3,7 +3,7 @@
  * stamps that the step is about.
  */
 
-import { type Copy, type Event, isSame, type Write } from "@quorate/specs/vector-clocks";
+import { type Copy, type Event, isSame, type Write } from "@quorate/subjects/vector-clocks";
 import { Clock, Mail, Server, X } from "lucide";
 
 import { shaft } from "../../stories/arrows.tsx";

@@ -1,6 +1,6 @@
 /** The story of vector clocks: Ada and Bob choose lunch on two servers. */
 
-import { type Copy, type EventId, isSame } from "@quorate/specs/vector-clocks";
+import { type Copy, type EventId, isSame } from "@quorate/subjects/vector-clocks";
 
 import type { Frame } from "../../play/frame.ts";
 import { type Card, type Request, row, type Scene, type Story } from "../../stories/story.ts";

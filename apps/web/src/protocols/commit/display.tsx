@@ -2,7 +2,7 @@
 
 import { type CommitVocabulary, parseTxId } from "@quorate/commit";
 import type { NodeId } from "@quorate/kernel";
-import type { Done, Site } from "@quorate/specs/two-phase";
+import type { Done, Site } from "@quorate/subjects/two-phase";
 
 import type { Frame } from "../../play/frame.ts";
 import type { Sentence } from "../../play/recordable.ts";

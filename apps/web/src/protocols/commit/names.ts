@@ -4,7 +4,7 @@
  */
 
 import type { CommitVocabulary } from "@quorate/commit";
-import type { SiteRecord } from "@quorate/specs/two-phase";
+import type { SiteRecord } from "@quorate/subjects/two-phase";
 
 const NAMES = {
   prepare: "prepare",

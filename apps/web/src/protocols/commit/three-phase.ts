@@ -4,7 +4,7 @@
  */
 
 import { quorumStep } from "@quorate/commit";
-import { threePhase } from "@quorate/specs/three-phase";
+import { threePhase } from "@quorate/subjects/three-phase";
 
 import type { Display } from "../display.ts";
 import { commitDisplay, commitGoal } from "./display.tsx";

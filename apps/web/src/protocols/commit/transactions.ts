@@ -3,7 +3,7 @@
 import { type CommitVocabulary, parseTxId, type TxId } from "@quorate/commit";
 import type { NodeId } from "@quorate/kernel";
 import { type Action, actionText, type Spectator } from "@quorate/lab";
-import type { Done, SiteRecord } from "@quorate/specs/two-phase";
+import type { Done, SiteRecord } from "@quorate/subjects/two-phase";
 
 import type { Frame } from "../../play/frame.ts";
 import { type MessageName, messageName, type StateName, stateOf } from "./names.ts";

@@ -1,7 +1,7 @@
 /** Two-phase commit. */
 
 import type { NodeId } from "@quorate/kernel";
-import { twoPhase } from "@quorate/specs/two-phase";
+import { twoPhase } from "@quorate/subjects/two-phase";
 
 import type { Frame } from "../../play/frame.ts";
 import type { Display } from "../display.ts";

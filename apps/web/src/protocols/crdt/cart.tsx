@@ -7,7 +7,7 @@ import {
   type ShopMessage,
   type ShopReplica,
   type ShopVocabulary,
-} from "@quorate/specs/crdt";
+} from "@quorate/subjects/crdt";
 import type { ComponentChildren } from "preact";
 
 import type { Frame, FrameNode } from "../../play/frame.ts";

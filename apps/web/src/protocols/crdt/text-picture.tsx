@@ -2,7 +2,7 @@
  * The picture of the text CRDT. Each replica has an input field to type into, and shows its items and its state vector.
  */
 
-import { type Item, wordsOf } from "@quorate/specs/crdt-text";
+import { type Item, wordsOf } from "@quorate/subjects/crdt-text";
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 

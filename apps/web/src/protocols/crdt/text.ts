@@ -6,7 +6,7 @@ import {
   type TextReplica,
   type TextVocabulary,
   wordsOf,
-} from "@quorate/specs/crdt-text";
+} from "@quorate/subjects/crdt-text";
 
 import type { Frame } from "../../play/frame.ts";
 import type { Display, Goal, Headline } from "../display.ts";

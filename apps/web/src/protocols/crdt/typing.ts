@@ -3,7 +3,7 @@
  * remote update.
  */
 
-import type { CharacterId, Item } from "@quorate/specs/crdt-text";
+import type { CharacterId, Item } from "@quorate/subjects/crdt-text";
 
 /** An edit that replaces `remove` UTF-16 code units at `index` with `insert`. */
 export interface Change {

@@ -2,7 +2,7 @@
 
 import type { Serf, SerfVocabulary } from "@quorate/gossip";
 import type { NodeId } from "@quorate/kernel";
-import { gossip as subject } from "@quorate/specs/gossip";
+import { gossip as subject } from "@quorate/subjects/gossip";
 
 import type { Sentence } from "../../play/recordable.ts";
 import type { Display, Operation } from "../display.ts";

@@ -3,7 +3,7 @@
 import { ballotText, type MultiPaxos, type MultiPaxosVocabulary } from "@quorate/consensus/paxos";
 import type { NodeId } from "@quorate/kernel";
 import type { Action } from "@quorate/lab";
-import { paxos as subject } from "@quorate/specs/paxos";
+import { paxos as subject } from "@quorate/subjects/paxos";
 
 import type { Frame } from "../../play/frame.ts";
 import type { Sentence } from "../../play/recordable.ts";

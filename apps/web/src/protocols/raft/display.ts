@@ -2,7 +2,7 @@
 
 import type { RaftVocabulary } from "@quorate/consensus/raft";
 import type { NodeId } from "@quorate/kernel";
-import { raft as subject } from "@quorate/specs/raft";
+import { raft as subject } from "@quorate/subjects/raft";
 
 import type { Sentence } from "../../play/recordable.ts";
 import type { Display, Face, MessageKind } from "../display.ts";

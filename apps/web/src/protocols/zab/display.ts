@@ -2,7 +2,7 @@
 
 import type { Zab, ZabVocabulary } from "@quorate/consensus/zab";
 import type { NodeId } from "@quorate/kernel";
-import { zab as subject } from "@quorate/specs/zab";
+import { zab as subject } from "@quorate/subjects/zab";
 
 import type { Frame } from "../../play/frame.ts";
 import type { Sentence } from "../../play/recordable.ts";

@@ -4,8 +4,8 @@
  */
 import { writeFileSync } from "node:fs";
 
-import { bundle } from "../build/bundler.mjs";
-import { entries } from "../build/manifest.mjs";
+import { bundle } from "./bundler.mjs";
+import { entries } from "./manifest.mjs";
 import { statementsOf } from "./syntax.mjs";
 
 /** Only Node needs the `ws` package, because other runtimes have a WebSocket of their own. */

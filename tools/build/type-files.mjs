@@ -1,50 +1,49 @@
 /**
- * Copies into the package all type declarations that its entry points refer to, directly or indirectly. Each file keeps
- * the path that it has in its workspace, and imports become relative.
+ * Writes all type declarations that the entry points refer to, directly or indirectly. Each file keeps the path that it
+ * has in its workspace, and imports become relative. The sources state the type of every export
+ * (`isolatedDeclarations`), so the bundler can derive the declarations file by file, without the compiler.
  */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 
-import { assertFound } from "../build/rewrite.mjs";
+import { isolatedDeclarationSync } from "rolldown/experimental";
+
 import { workspaces } from "../workspaces.mjs";
+import { entries, peers } from "./manifest.mjs";
+import { assertFound } from "./rewrite.mjs";
 import { statementsOf } from "./syntax.mjs";
 
 const COMMENT = /\/\*\*(?:[^*]|\*(?!\/))*\*\//.source;
 const ASYNC_DISPOSE = /\[Symbol\.asyncDispose\]/;
 /** Declares `Symbol.asyncDispose`, which a project lacks unless it has Node's types or the target `esnext`. */
 const DISPOSABLE = '/// <reference lib="esnext.disposable" />\n';
-const INDENTATION = /^(?: {4})+/gm;
 /** Matches neighbouring lines that import from the same file. */
 const SIMILAR_IMPORTS = /^(import|export|export type) \{ .* \}( from ".*";\n)(?:\1 \{ .* \}\2)+/gm;
 /** Matches an import that works only in this repository, because it names a workspace or a source file. */
 const UNPUBLISHED_IMPORT = /\b(from|import)\W+(@quorate\/[\w/-]+|\.[\w./-]+\.ts\b)/;
 
-/** @param peers - Names of packages that users install if they need the types. */
-export function writeTypeFiles(directory, entries, peers) {
-  const files = new TypeFiles(entries, peers);
-  for (const { types } of entries) files.keepAll(types);
+/** Writes the declarations into `directory`, and returns the source files that went into them. */
+export function writeTypeFiles(directory) {
+  const files = new TypeFiles();
+  for (const { source } of entries) files.keepAll(source);
   const texts = new Map(files.texts());
-  for (const pattern of [INDENTATION, SIMILAR_IMPORTS, ASYNC_DISPOSE]) assertFound([...texts.values()], pattern);
+  for (const pattern of [SIMILAR_IMPORTS, ASYNC_DISPOSE]) assertFound([...texts.values()], pattern);
   for (const [file, text] of texts) {
     const [unpublished] = UNPUBLISHED_IMPORT.exec(text.replaceAll(new RegExp(COMMENT, "g"), "")) ?? [];
     if (unpublished !== undefined) throw new Error(`${file} has an import that we cannot rewrite: ${unpublished}`);
     mkdirSync(path.dirname(path.join(directory, file)), { recursive: true });
-    writeFileSync(
-      path.join(directory, file),
-      withJoinedImports(text).replaceAll(INDENTATION, (all) => "\t".repeat(all.length / 4)),
-    );
+    writeFileSync(path.join(directory, file), withJoinedImports(text));
   }
   // The browser entry points are ES modules, so their types must be in `.d.mts` files. Those may re-export from both
   // `.d.mts` and `.d.ts` files.
   for (const { name } of entries.filter(({ isPortable }) => isPortable)) {
     writeFileSync(path.join(directory, `${name}.d.mts`), `export * from "./${name}.js";\n`);
   }
+  return [...files.parts.keys()];
 }
 
 class TypeFiles {
-  constructor(entries, peers) {
-    this.entries = entries;
-    this.peers = peers;
+  constructor() {
     /** The parsed parts of each file that was read so far. A part declares, imports or exports one name. */
     this.parts = new Map();
     this.packages = new Map(
@@ -102,9 +101,9 @@ class TypeFiles {
   }
 
   placeOf(file) {
-    const entry = this.entries.find(({ types }) => types === file);
+    const entry = entries.find(({ source }) => source === file);
     if (entry !== undefined) return `${entry.name}.d.ts`;
-    return file.replaceAll(path.sep, "/").replace("/dist/", "/");
+    return file.replace("/src/", "/").replace(/ts$/, "d.ts");
   }
 
   read(file) {
@@ -113,28 +112,26 @@ class TypeFiles {
   }
 
   isPeer(specifier) {
-    return this.peers.some((peer) => `${specifier}/`.startsWith(`${peer}/`));
+    return peers.some((peer) => `${specifier}/`.startsWith(`${peer}/`));
   }
 
-  /** Returns the declaration file of an import, or undefined if it imports a Node module or a peer dependency. */
+  /** Returns the source file of an import, or undefined if it imports a Node module or a peer dependency. */
   resolve(file, specifier) {
     if (specifier.startsWith("node:") || this.isPeer(specifier)) return undefined;
-    if (specifier.startsWith(".")) {
-      return path.join(path.dirname(file), specifier).replace(/\.(ts|js)$/, ".d.ts");
-    }
+    if (specifier.startsWith(".")) return path.posix.join(path.posix.dirname(file), specifier);
     const [scope, name, ...rest] = specifier.split("/");
     const known = this.packages.get(`${scope}/${name}`);
-    const types = known?.exports[rest.length === 0 ? "." : `./${rest.join("/")}`]?.types;
-    const target = types && path.join(known.workspace, types);
-    if (target !== undefined && existsSync(target)) return target;
+    const source = known?.exports[[".", ...rest].join("/")]?.["@quorate/source"];
+    if (source !== undefined) return path.posix.join(known.workspace, source);
     throw new Error(`${file} needs the types of ${specifier}, which users may not have`);
   }
 }
 
 /** Divides a file into parts that declare, import or export one name each. */
 function partsOf(file) {
-  const text = readFileSync(file, "utf8");
-  const statements = statementsOf(file, text);
+  const { code: text, errors } = isolatedDeclarationSync(file, readFileSync(file, "utf8"));
+  if (errors.length > 0) throw new Error(`${file}: ${errors[0].message}\n${errors[0].codeframe}`);
+  const statements = statementsOf(file.replace(/ts$/, "d.ts"), text);
   return statements.flatMap((statement, i) => {
     if (statement.specifiers !== undefined && !statement.declaration) {
       return statement.specifiers.map((specifier) => specifierPart(statement, specifier));
@@ -160,7 +157,7 @@ function publicText(text, { start, end }, { type, body }) {
     const isPublic = member.accessibility === null && !withComment.includes("@internal");
     if (member.kind !== "constructor") return isPublic ? withComment : [];
     // A class that declares no constructor would seem to have a public one. A private one would forbid subclasses.
-    return withComment.includes("@internal") ? "\n    protected constructor();" : withComment;
+    return withComment.includes("@internal") ? "\n\tprotected constructor();" : withComment;
   });
   return `${text.slice(start, body.start)}{${members.join("")}\n}`;
 }
