@@ -18,7 +18,7 @@ declare -A recipes=(
   [bun]="from_npm bun@1.5.0"
   [chat]="from_project ../examples/chat $(git hash-object examples/chat/package.json)"
   [debian-host]="debian_system bookworm 26 dbus libpam-systemd openssh-server polkitd sudo systemd-container" # For the deployment guide.
-  [deno]="from_npm deno@2.9.10"
+  [deno]="from_npm deno@2.9.11"
   [earlier]="from_history $(tools/earlier-release.sh)"
   [editor]="from_project ../examples/editor $(git hash-object examples/editor/package.json)"
   [etcd]="from_debian_suite forky etcd-server etcd-client"
@@ -52,7 +52,7 @@ declare -A recipes=(
   [nextjs]="from_npm next@16.5.3 react@19.3.1 react-dom@19.3.1 typescript@7"
   [opentelemetry]="from_npm @opentelemetry/sdk-trace-node@2.12.2"
   [orms]="orms_from_project $(git hash-object tests/orms/{package.json,schema.prisma} | xargs)"
-  [package-managers]="from_npm @yarnpkg/cli-dist@4.19.0 pnpm@12.31.0"
+  [package-managers]="from_npm @yarnpkg/cli-dist@4.19.0 pnpm@12.32.0"
   [postgres-14]="from_conda postgresql=14" # The oldest release that the client supports.
   [postgres-newest]="from_conda postgresql=18"
   [postgres-oldest]="from_conda postgresql=10 tzdata"
@@ -60,7 +60,7 @@ declare -A recipes=(
   [rate-limit]="from_project ../examples/rate-limit $(git hash-object examples/rate-limit/package.json)"
   [redis]="from_conda redis-server=8.8"
   [redis-adapter]="from_npm @socket.io/redis-adapter@8.3.0 ioredis@6 socket.io-adapter@2.5.9"
-  [redlock]="from_npm ioredis@6 redlock@5.0.0-beta.2" # For bench/.
+  [redlock]="from_npm ioredis@6 redlock@5.0.0-beta.2" # For bench/. This is newer than the tag `latest`.
   [services]="services_from_project $(git hash-object tests/services/{package.json,schema.prisma} | xargs)" # For simulate.
   [solidity]="from_project solidity $(git hash-object tests/solidity/package.json)"
   [spark]="jars_from_conda pyspark=4.1.2 pyspark/jars"

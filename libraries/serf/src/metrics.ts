@@ -1,7 +1,7 @@
 /** Prometheus metrics of an agent. */
 
 import { SampledMetrics } from "@quorate/net/metrics";
-import type { Registry } from "prom-client";
+import type { Registry } from "@prometheus-io/client";
 
 import type { Agent } from "./agent/agent.ts";
 

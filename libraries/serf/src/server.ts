@@ -3,7 +3,7 @@
 import type { Tags } from "@quorate/gossip";
 import type { Address } from "@quorate/net";
 import type { LogLevel } from "@quorate/net/logging";
-import type { Registry } from "prom-client";
+import type { Registry } from "@prometheus-io/client";
 
 import { Agent } from "./agent/agent.ts";
 import type { AgentConfig } from "./agent/config.ts";

@@ -1,6 +1,6 @@
 /** Prometheus metrics whose values are read only when they are scraped. Hot paths then just increment plain fields. */
 
-import { Counter, Gauge, type Registry, Summary } from "prom-client";
+import { Counter, Gauge, type Registry, Summary } from "@prometheus-io/client";
 
 /** Reports one value; `labels` has a value for each label name of the metric. */
 export type Report = (value: number, labels?: Readonly<Record<string, string>>) => void;
@@ -23,7 +23,7 @@ interface Distribution {
 }
 
 /**
- * The counters of a histogram. They replace prom-client's own, which convert bucket bounds to strings for every
+ * The counters of a histogram. They replace the library's own, which convert bucket bounds to strings for every
  * observation.
  */
 export class Buckets {
@@ -128,7 +128,7 @@ class SampledSeries extends Summary {
   }
 
   override async get(): Promise<Sample> {
-    // The cast is needed because prom-client declares an enum of numbers for what are really the types' names.
+    // The cast is needed because the library declares an enum of numbers for what are really the types' names.
     return { ...(await super.get()), type: this.type as Sample["type"], values: this.read() };
   }
 }

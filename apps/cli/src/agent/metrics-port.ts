@@ -3,7 +3,7 @@
 import { addProcessMetrics } from "@quorate/host";
 import { HttpPort, router } from "@quorate/http";
 import type { SerfService } from "@quorate/serf";
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 
 export function metricsPort(service: SerfService): HttpPort {
   const registry = new Registry();

@@ -3,7 +3,7 @@
 import type { PeerWarnings } from "@quorate/net";
 import { Buckets, type Report, SampledMetrics } from "@quorate/net/metrics";
 import type { Wal, WalStatistics } from "@quorate/storage";
-import { collectDefaultMetrics, Counter, Registry } from "prom-client";
+import { collectDefaultMetrics, Counter, Registry } from "@prometheus-io/client";
 
 import type { ClusterClock } from "./cluster-clock.ts";
 import type { GroupStatus } from "../core/group/group.ts";
@@ -89,7 +89,11 @@ const SAMPLE_MS = 100;
 
 /** Adds the metrics of this process: its memory, processor time and event loop. */
 export function addProcessMetrics(registry: Registry): void {
-  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: SAMPLE_MS });
+  // The library samples the event loop's utilization with a timer that cannot be stopped, and that would wake an idle
+  // node ten times a second. So that timer gets the longest delay that Node allows, and its metrics are left out.
+  const intervals = { eventLoopMonitoringPrecision: SAMPLE_MS, eventLoopUtilizationTimeout: 2 ** 31 - 1 };
+  collectDefaultMetrics({ register: registry, ...intervals });
+  for (const kind of ["summary", "histogram"]) registry.removeSingleMetric(`nodejs_eventloop_utilization_${kind}`);
 }
 
 export class NodeMetrics {

@@ -1,7 +1,7 @@
 /** Prometheus metrics of the documents on a node. */
 
 import { SampledMetrics } from "@quorate/net/metrics";
-import type { Registry } from "prom-client";
+import type { Registry } from "@prometheus-io/client";
 
 const HELP = {
   documents: "Documents that are stored.",

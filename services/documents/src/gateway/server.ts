@@ -10,7 +10,7 @@ import type { Socket } from "node:net";
 import { type AcceptUpgrade, json, type Route, send } from "@quorate/http";
 import { type ClientSocket, type UpgradeRequest, WebSocketPort } from "@quorate/http/websocket";
 import { drain, type StateSize } from "@quorate/service";
-import type { Registry } from "prom-client";
+import type { Registry } from "@prometheus-io/client";
 
 import type { Application } from "../application.ts";
 import type { Send } from "../client/content.ts";

@@ -11,7 +11,7 @@ import { type Group, type Node } from "@quorate/host";
 import { refuseUpgrade } from "@quorate/http";
 import type { ClientSocket, WebSocketPort } from "@quorate/http/websocket";
 import { type Address, HttpConnections, type Incoming, Port, type PortTls } from "@quorate/net";
-import { type Registry } from "prom-client";
+import { type Registry } from "@prometheus-io/client";
 
 import { ALARM } from "../state/alarms.ts";
 import { type EtcdResult } from "../state/results.ts";

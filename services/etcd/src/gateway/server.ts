@@ -16,7 +16,7 @@ import {
 import { changeGroup, type ChangeMembers, type Group, type Node } from "@quorate/host";
 import { type NodeId } from "@quorate/kernel";
 import { type Address, heapPart, type Listener, type PortTls } from "@quorate/net";
-import { type Registry } from "prom-client";
+import { type Registry } from "@prometheus-io/client";
 
 import { type EtcdResult } from "../state/results.ts";
 import { type MemberSettings } from "../settings.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { fakeCrypto, ProofOfStake, stakeGenesis } from "@quorate/blockchain";
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 
 import { open } from "../execution-client.fixture.ts";
 import { MemoryStore } from "../storage/memory-store.ts";

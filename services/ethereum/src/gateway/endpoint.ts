@@ -2,7 +2,7 @@
 
 import type { Address } from "@quorate/net";
 import { SampledMetrics } from "@quorate/net/metrics";
-import type { Registry } from "prom-client";
+import type { Registry } from "@prometheus-io/client";
 
 import { numberOf } from "../chain/executed-block.ts";
 import { Dispatcher } from "../rpc/dispatcher.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 
 import { create } from "../state/requests.fixture.ts";
 import { stats } from "./stats.ts";

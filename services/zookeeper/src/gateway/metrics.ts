@@ -2,7 +2,7 @@
 
 import type { Route } from "@quorate/http";
 import { SampledMetrics } from "@quorate/net/metrics";
-import type { Registry } from "prom-client";
+import type { Registry } from "@prometheus-io/client";
 
 import { STATS } from "./stats.ts";
 import type { ServerView } from "./view.ts";

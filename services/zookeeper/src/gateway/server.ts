@@ -17,7 +17,7 @@ import {
   type PortTls,
   SharedBudget,
 } from "@quorate/net";
-import type { Registry } from "prom-client";
+import type { Registry } from "@prometheus-io/client";
 import type { StateSize } from "@quorate/service";
 
 import { exportTree, importTree } from "../migration/transfer.ts";

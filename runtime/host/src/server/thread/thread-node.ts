@@ -8,7 +8,7 @@ import type { ReplicaVocabulary, VirtualLogVocabulary } from "@quorate/consensus
 import { type Checkpoint, MalformedInput, type NodeId, Reader, type Vocabulary, Writer } from "@quorate/kernel";
 import { PeerWarnings, Turn } from "@quorate/net";
 import type { Logger } from "@quorate/net/logging";
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 
 import { CLOCK_TOLERANCE_MS } from "../cluster-clock.ts";
 import type { Driver, SharedLog, SharedTransport } from "../../core/driver.ts";

@@ -5,7 +5,7 @@
 
 import { type Group, type Node } from "@quorate/host";
 import { type Report, SampledMetrics } from "@quorate/net/metrics";
-import { type Registry } from "prom-client";
+import { type Registry } from "@prometheus-io/client";
 
 import { type EtcdResult } from "../../state/results.ts";
 import { type EtcdStore } from "../../state/store.ts";
