@@ -186,7 +186,7 @@ etcd:
     quorate: "fails like every other call, with `InvalidArgument`"
     matches: "maintenance/snapshot, \\w+: etcd has .*(auth: user name is empty|500|error 2)"
   - case: token of a WebSocket
-    original: "[is not accepted](../../findings/etcd-websocket-ignores-token.sh) by 3.4 and 3.5.16"
+    original: is not accepted by 3.4 and 3.5.16
     quorate: in `Authorization`, or as the subprotocols `Bearer, TOKEN`
   - case: unusual values in JSON
     original: '3.5.16 ignores an unknown name of an enum, such as `"ascend"` or `"1"`; it refuses `"0x4d"` as a number, and a line break in base64'

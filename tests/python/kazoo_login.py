@@ -1,7 +1,7 @@
 """A plugin for pytest that removes a race between two threads of kazoo 2.8.
 
 `start()` reports a failed login as a timeout if the connection's thread fails before the caller's thread has woken up,
-also with Apache ZooKeeper (findings/kazoo-start-failed-login.sh). So the login waits for the first request of `start()`.
+also with Apache ZooKeeper 3.8.0. So the login waits for the first request of `start()`.
 """
 
 import time
