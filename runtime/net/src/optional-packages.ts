@@ -18,6 +18,7 @@ export const OPTIONAL_PACKAGES = {
   mysql2: "3.26",
   "@ethereumjs/block": "10.2",
   "@ethereumjs/common": "10.2",
+  // 10.1.3 charges less gas for a creation whose code begins with 0xEF00, so it would compute other blocks.
   "@ethereumjs/evm": "10.2",
   "@ethereumjs/mpt": "10.2",
   "@ethereumjs/rlp": "10.2",

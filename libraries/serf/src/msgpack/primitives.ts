@@ -163,7 +163,7 @@ export const int: Pack<number> = {
         return safe((be32(reader) | 0) * 0x1_0000_0000 + be32(reader));
       case 0xca:
       case 0xcb:
-        // Some JavaScript libraries write integers beyond 32 bits as floats.
+        // Some JavaScript libraries, such as msgpackr 2.1, write integers beyond 32 bits as floats.
         reader.offset--;
         return safe(float.read(reader));
       default:

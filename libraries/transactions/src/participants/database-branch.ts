@@ -151,6 +151,10 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
     return (this.settling ??= this.settleOnce(outcome));
   }
 
+  /**
+   * Closes the connection instead of reusing it. MariaDB binds a prepared branch to its session, so until that closes,
+   * the session is of no use to the pool, and recovery cannot end the branch.
+   */
   abandon(): void {
     this.releaseLink(false);
   }

@@ -126,6 +126,8 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
     // connections. None would be left for committing the branch.
     const keep = isPooled ? `; BEGIN; SET LOCAL idle_in_transaction_session_timeout = ${QUERY_MS}` : "";
     try {
+      // In a failed transaction, `PREPARE TRANSACTION` rolls back and reports no error. The statements in front of it
+      // do report one, so such a branch is never taken for prepared.
       const rows = await this.end(`${marking("follows", [branch])}; PREPARE TRANSACTION '${branch}'${keep}; SHOW role`);
       this.role = rows[0]![0]!;
       this.isPrepared = true;

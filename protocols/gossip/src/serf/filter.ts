@@ -19,6 +19,7 @@ export function matchesFilters(filters: readonly QueryFilter[], name: Name, tags
       case "nodes":
         return filter.names.includes(name);
       case "tag":
+        // As in Serf 0.9.4, the expression may match any part of the value, unlike a filter of `serf members`.
         return wire.find(filter.expression, tags[filter.tag] ?? "") === true;
       default:
         return false;

@@ -41,6 +41,8 @@ export async function writeDynamicConfig(file: string, id: number, config: strin
   if (pointer?.value === dynamic) return;
   replaceFile(dynamic, servers.map(lineOf).toSorted().join("\n"));
   if (pointer === undefined) await copyFile(file, `${file}.bak`);
+  // Copy the other lines as they are written. ZooKeeper 3.8.0 writes their values back without escapes, so that a path
+  // or a password with a backslash is wrong at the next start.
   const kept = properties.nodes.flatMap((node) => {
     if (node.type !== "property") return node.rawLine;
     const hasMoved = REPLACED.test(node.key) || (own.client && CLIENT_PORT.test(node.key));
