@@ -36,6 +36,12 @@ test("an hourly job runs every real hour when the clocks change", async () => {
   assert.equal(await dueInBerlin("0 * * * *", "2027-10-30T23:30Z", 3), "31T00:00 31T01:00 31T02:00");
 });
 
+test("an hourly job goes on where the clocks go back by half an hour", async () => {
+  // Lord Howe Island's clocks go back from 02:00 to 01:30 at 15:00 UTC.
+  const schedule = await readSchedule({ cron: "0 * * * *", timeZone: "Australia/Lord_Howe" });
+  assert.equal(schedule.next(Date.parse("2027-04-03T14:00Z")), Date.parse("2027-04-03T15:30Z"));
+});
+
 test("the machine's time zone has no effect", async (t) => {
   const before = process.env["TZ"];
   t.after(() => (before === undefined ? delete process.env["TZ"] : (process.env["TZ"] = before)));

@@ -111,6 +111,8 @@ describe("serf and quorate agents in one cluster", { concurrency: 3 }, () => {
         );
         const [first, second, third] = names;
         await ask(cluster, first!, [second!], `-tag=is=${second}`);
+        // A query's filter may match any part of a tag's value, here the digit of each name.
+        await ask(cluster, first!, names, "-tag=is=[0-9]");
         await ask(cluster, first!, [second!], `-node=${second}`);
         await ask(cluster, third!, names, "-relay-factor=2");
       }));

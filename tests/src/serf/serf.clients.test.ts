@@ -117,6 +117,8 @@ describe("a quorate agent in place of a serf agent", { concurrency: 3 }, () => {
       });
       assert.equal(await cluster.serf("q1", "members", auth, "-status=failed"), "\n");
       assert.match(await cluster.serf("q1", "members", auth, "-tag", "role=w.*"), /^q1 /);
+      // Unlike a query's filter, this one has to match the whole value.
+      assert.equal(await cluster.serf("q1", "members", auth, "-tag", "role=we"), "\n");
       assert.doesNotMatch(await cluster.serf("q1", "members", auth, "-name", "r."), /^q1 /m);
       assert.match(await cluster.serf("q1", "info", auth), /members = 2/);
       await until("coordinates are known", async () => {

@@ -5,8 +5,8 @@ import { test, type TestContext } from "node:test";
 
 import { until } from "@quorate/testkit/wait";
 
-import { addressOf, PooledClient, query } from "../enlist/pools.fixture.ts";
-import { newId } from "../observer.fixture.ts";
+import { addressOf, PooledClient, query, send } from "../enlist/pools.fixture.ts";
+import { newId, newTx } from "../observer.fixture.ts";
 import {
   admin,
   alice,
@@ -102,6 +102,19 @@ test("a statement that was already queued behind a deadlock's victim commits not
   const reasons = results.flatMap((result) => (result.status === "rejected" ? String(result.reason) : []));
   assert.match(reasons.join(), /Deadlock found/);
   assert.deepEqual([reasons.length, await countItems()], [1, 3]);
+});
+
+test("an XA branch that is a deadlock's victim is rolled back, although the server refuses its XA END", async () => {
+  await admin.query("INSERT INTO items VALUES ('a', 0), ('b', 0)");
+  const patient = { lockMs: 60_000, idleMs: 60_000 };
+  const [one, two] = [await participant.begin(newTx(), patient), await participant.begin(newTx(), patient)];
+  const update = "UPDATE items SET count = 1 WHERE name =";
+  await Promise.all([send(one, `${update} 'a'`), send(two, `${update} 'b'`)]);
+  const results = await Promise.allSettled([send(one, `${update} 'b'`), send(two, `${update} 'a'`)]);
+  await Promise.all([one.settle("aborted"), two.settle("aborted")]);
+  const reasons = results.flatMap((result) => (result.status === "rejected" ? String(result.reason) : []));
+  assert.match(reasons.join(), /Deadlock found/);
+  assert.deepEqual(await rows("SELECT name FROM items WHERE count > 0"), []);
 });
 
 test("a row that has changed since the snapshot causes a retry, and is not taken for a commit", async (t) => {

@@ -357,6 +357,25 @@ test("a deletion by a condition waits for prepared branches, and the removal of 
   await branch.settle("aborted");
 });
 
+test("the removal of most marker rows at once does not wait for a prepared branch", async () => {
+  // For a list of so many keys, MariaDB 10.11 would scan the table, and lock the prepared branch's row too.
+  const txs = Array.from({ length: 100 }, () => newId());
+  const names = txs.map((tx) => `${tx}.stock`);
+  await admin.query("INSERT INTO quorate_bank.branches (branch, state) VALUES ?", [
+    names.map((name) => [name, "refused"]),
+  ]);
+  const branch = await participant.begin(newTx(), { lockMs: 1000, idleMs: 60_000 });
+  await send(branch, "INSERT INTO items VALUES ('lamp', 1)");
+  await branch.prepare();
+  try {
+    await participant.forget(txs, 86_400_000);
+  } finally {
+    await branch.settle("aborted");
+  }
+  const [left] = await admin.query("SELECT branch FROM quorate_bank.branches WHERE branch IN (?)", [names]);
+  assert.deepEqual(left, []);
+});
+
 test("the server rolls back the branch of a client that hangs before it prepares", async () => {
   const branch = await participant.begin(newTx(), limits);
   await send(branch, "INSERT INTO items VALUES ('lamp', 1)");

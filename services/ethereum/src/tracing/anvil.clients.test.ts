@@ -27,4 +27,6 @@ test("the callTracer and the prestateTracer give the traces of anvil", async (t)
   ]) {
     assert.deepEqual(comparable(await ours(options)), comparable(await theirs(options)));
   }
+  // Ours is the transaction's limit. anvil 1.7.1 subtracts the intrinsic gas, so its `gasUsed` can exceed its `gas`.
+  assert.equal(Object(await ours({ tracer: "callTracer" })).gas, "0xf4240");
 });

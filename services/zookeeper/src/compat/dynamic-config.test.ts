@@ -53,6 +53,16 @@ test("a change of the members is written to a dynamic file, from which the next 
   assert.equal(readFileSync(`${file}.bak`, "utf8"), original);
 });
 
+test("the other lines of zoo.cfg keep their escapes, and a key that only begins with clientPort stays", async (t) => {
+  const file = configure(t);
+  const others = "dataLogDir=log\\\\a\nclientPortListenBacklog=100\n";
+  writeFileSync(file, others + readFileSync(file, "utf8"));
+  await writeDynamicConfig(file, 2, `${LINES}\nversion=10000000a`);
+  const written = readFileSync(file, "utf8");
+  assert.match(written, /^dynamicConfigFile=/m);
+  assert.equal(written.slice(0, others.length), others);
+});
+
 test("zoo.cfg stays readable only by its owner", async (t) => {
   const file = configure(t);
   chmodSync(file, 0o600);
