@@ -1,6 +1,6 @@
 /** Prometheus metrics whose values are read only when they are scraped. Hot paths then just increment plain fields. */
 
-import { Counter, Gauge, type Registry, Summary } from "@prometheus-io/client";
+import { Counter, Gauge, type Metric, type Registry, Summary } from "@prometheus-io/client";
 
 /** Reports one value; `labels` has a value for each label name of the metric. */
 export type Report = (value: number, labels?: Readonly<Record<string, string>>) => void;
@@ -61,7 +61,7 @@ export class SampledMetrics {
 
   /** Registers a gauge. It is left out of a scrape if `read` reports no value. */
   gauge(name: string, help: string, read: Read, labelNames: readonly string[] = []): void {
-    const gauge: Gauge = new Gauge({
+    const gauge: Gauge<string> = new Gauge({
       name,
       help,
       labelNames: [...labelNames],
@@ -77,7 +77,7 @@ export class SampledMetrics {
   }
 
   counter(name: string, help: string, read: Read, labelNames: readonly string[] = []): void {
-    const counter: Counter = new Counter({
+    const counter: Counter<string> = new Counter({
       name,
       help,
       labelNames: [...labelNames],
@@ -105,20 +105,20 @@ export class SampledMetrics {
     this.names.length = 0;
   }
 
-  private register(name: string, metric: Counter | Gauge | Summary): void {
+  private register(name: string, metric: Metric<string>): void {
     this.registry.registerMetric(metric);
     this.names.push(name);
   }
 }
 
-type Sample = Awaited<ReturnType<Summary["get"]>>;
+type Sample = Awaited<ReturnType<Summary<string>["get"]>>;
 
 /**
  * A summary or a histogram whose series come from a function. It extends `Summary` in both cases, because the registry
  * reads a summary through the public method `get`, but a histogram through a private one.
  */
-class SampledSeries extends Summary {
-  private readonly type: unknown;
+class SampledSeries extends Summary<string> {
+  private readonly type: Sample["type"];
   private readonly read: () => Sample["values"];
 
   constructor(type: "summary" | "histogram", name: string, help: string, read: () => Sample["values"]) {
@@ -128,8 +128,7 @@ class SampledSeries extends Summary {
   }
 
   override async get(): Promise<Sample> {
-    // The cast is needed because the library declares an enum of numbers for what are really the types' names.
-    return { ...(await super.get()), type: this.type as Sample["type"], values: this.read() };
+    return { ...(await super.get()), type: this.type, values: this.read() };
   }
 }
 

@@ -12,7 +12,7 @@ import { ROOT } from "./installed-package.ts";
 const { exports } = JSON.parse(fs.readFileSync(path.join(ROOT, "package.json"), "utf8"));
 /** The package's entry points (`quorate`, `quorate/clocks` and so on), except those that need an optional package. */
 export const ENTRY_POINTS: readonly string[] = Object.keys(exports)
-  .filter((subpath) => !["./package.json", "./socket.io"].includes(subpath))
+  .filter((subpath) => !["./package.json", "./types/*.js", "./socket.io"].includes(subpath))
   .map((subpath) => `quorate${subpath.slice(1)}`);
 
 export const LIBRARIES: readonly string[] = ["blockchain", "clocks", "commit", "consensus", "crdt", "gossip", "lab"];
