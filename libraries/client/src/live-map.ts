@@ -133,13 +133,8 @@ export class LiveMap implements ReadonlyMap<string, string> {
   }
 
   private apply({ changes }: Batch): void {
-    const transactions = new Map<number, [string, string | undefined][]>();
-    for (const { revision, key, value } of changes) {
-      const transaction = transactions.get(revision) ?? [];
-      transactions.set(revision, transaction);
-      transaction.push([this.nameOf(key), value]);
-    }
-    for (const transaction of transactions.values()) this.update(transaction);
+    for (const transaction of Map.groupBy(changes, ({ revision }) => revision).values())
+      this.update(transaction.map(({ key, value }) => [this.nameOf(key), value]));
   }
 
   /** Applies all changes before reporting any of them, so that a listener never sees half of a transaction. */

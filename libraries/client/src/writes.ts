@@ -179,9 +179,7 @@ class Attempt implements Transaction {
     const [entry] = (await read.finally(() => this.pendingReads--)).entries;
     // If a concurrent read of the same key finished first, keep the value that it saw. On a backend without snapshots
     // the two reads may differ, and the commit must validate the value that the transaction saw first.
-    const observed = this.observed.get(key) ?? { revision: entry?.revision ?? 0, value: entry?.value };
-    this.observed.set(key, observed);
-    return observed.value;
+    return this.observed.getOrInsert(key, { revision: entry?.revision ?? 0, value: entry?.value }).value;
   };
 
   readonly put = (key: string, value: string | Uint8Array, ...more: never[]): void => {

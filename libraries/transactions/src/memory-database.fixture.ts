@@ -31,8 +31,7 @@ export class MemoryDatabase {
   }
 
   decide = async (tx: TxId): Promise<Outcome> => {
-    if (!this.outcomes.has(tx)) this.outcomes.set(tx, "aborted");
-    return this.outcomes.get(tx)!;
+    return this.outcomes.getOrInsert(tx, "aborted");
   };
 
   committed = async (txs: readonly TxId[]) => new Set(txs.filter((tx) => this.outcomes.get(tx) === "committed"));

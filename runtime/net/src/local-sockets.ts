@@ -32,8 +32,7 @@ export function systemPath(file: string): string {
   // Unlike its path, a directory's id is the same however the user has spelled it.
   const id = `${found.dev}-${found.ino}`;
   if (isWindows) return `${PIPES}quorate-${id}-${name}`;
-  if (!shortcuts.has(id)) shortcuts.set(id, shortcutTo(directory));
-  const short = `${shortcuts.get(id)}/${name}`;
+  const short = `${shortcuts.getOrInsertComputed(id, () => shortcutTo(directory))}/${name}`;
   if (Buffer.byteLength(short) <= PATH_BYTES) return short;
   throw new Error(`${file} has more than ${PATH_BYTES} bytes: choose a shorter name`);
 }

@@ -238,11 +238,7 @@ export class SimulatedDisk implements Disk {
   }
 
   private survivor(node: Inode, powerCut: boolean, known: Map<Inode, Inode>): Inode {
-    let survivor = known.get(node);
-    if (survivor !== undefined) return survivor;
-    survivor = powerCut ? this.cutPower(node) : copyOf(node);
-    known.set(node, survivor);
-    return survivor;
+    return known.getOrInsertComputed(node, () => (powerCut ? this.cutPower(node) : copyOf(node)));
   }
 
   private cutPower(node: Inode): Inode {

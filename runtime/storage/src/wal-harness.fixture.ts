@@ -180,11 +180,7 @@ export async function open(
       onFailure: (error) => failures.push(error),
       ...options,
     },
-    (group, record) => {
-      const list = recovered.get(group);
-      if (list === undefined) recovered.set(group, [record.slice()]);
-      else list.push(record.slice());
-    },
+    (group, record) => void recovered.getOrInsert(group, []).push(record.slice()),
   );
   return { wal, recovered, failures, idle: () => timer?.() };
 }

@@ -75,5 +75,5 @@ const clients = new WeakMap<TestContext, readonly Chubby[]>();
  * gone.
  */
 export function closeFirst(t: TestContext, client: Chubby): void {
-  clients.set(t, [...(clients.get(t) ?? []), client]);
+  clients.getOrInsert(t, []).push(client);
 }

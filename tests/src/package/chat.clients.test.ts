@@ -98,7 +98,7 @@ test("users hear each other once and in order while every instance is killed or 
     for (const speaker of running) {
       for (let i = 0; i < 20; i++) {
         speaker.socket.emit("say", `${++lines}`);
-        for (const each of running) due.set(each, [...(due.get(each) ?? []), `${speaker.user}: ${lines}`]);
+        for (const each of running) due.getOrInsert(each, []).push(`${speaker.user}: ${lines}`);
       }
     }
   };

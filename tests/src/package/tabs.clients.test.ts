@@ -206,8 +206,7 @@ test("IndexedDB and the transports pass the conformance suites in a browser, whi
   const { webSocketRelay } = createRequire(path.join(installed.directory, "package.json"))("quorate/process");
   const relays = new Map<string, (socket: unknown) => void>();
   const sockets = new WebSocketServer({ host, port: 0 }).on("connection", (socket, { url = "" }) => {
-    if (!relays.has(url)) relays.set(url, webSocketRelay());
-    relays.get(url)!(socket);
+    relays.getOrInsertComputed(url, () => webSocketRelay())(socket);
   });
   t.after(() => sockets.close());
   await once(sockets, "listening");

@@ -101,9 +101,9 @@ export class OrmBank {
     const sum = balances.reduce((total, balance) => total + balance, 0);
     assert.equal(sum, 3 * ACCOUNTS * BALANCE, "the sum of all balances has changed");
 
-    const booked = new Map<unknown, readonly number[]>();
+    const booked = new Map<unknown, number[]>();
     for (const { transfer, amount } of await this.everywhere("SELECT transfer, amount FROM entries")) {
-      booked.set(transfer, [...(booked.get(transfer) ?? []), Number(amount)]);
+      booked.getOrInsert(transfer, []).push(Number(amount));
     }
     for (const [transfer, [one = 0, ...others]] of booked) {
       assert.deepEqual(others, [-one], `${String(transfer)} is not booked once on each side`);

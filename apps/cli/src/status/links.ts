@@ -11,11 +11,11 @@ export interface BrokenLink {
 
 /** Lists the broken links. Members that report the same error about the same peer share one entry. */
 export function brokenLinks({ nodes }: Pick<Survey, "nodes">): readonly BrokenLink[] {
-  const links = new Map<string, BrokenLink>();
+  const links = new Map<string, BrokenLink & { from: string[] }>();
   for (const { name, report } of nodes) {
     for (const [to, error] of Object.entries(report?.linkErrors ?? {})) {
       const key = `${to} ${error}`;
-      links.set(key, { from: [...(links.get(key)?.from ?? []), name], to, error });
+      links.getOrInsert(key, { from: [], to, error }).from.push(name);
     }
   }
   return [...links.values()];

@@ -98,10 +98,10 @@ function chainOf({ nodes }: Survey): Chain | undefined {
 
 /** The alarms of a group, each with the nodes that report it. */
 function alarmsOf({ nodes }: Survey, group: string): ReadonlyMap<string, readonly string[]> {
-  const raised = new Map<string, readonly string[]>();
+  const raised = new Map<string, string[]>();
   for (const { name, report } of nodes) {
     const alarms = report?.groups.find((each) => each.name === group)?.alarms ?? [];
-    for (const alarm of alarms) raised.set(alarm, [...(raised.get(alarm) ?? []), name]);
+    for (const alarm of alarms) raised.getOrInsert(alarm, []).push(name);
   }
   return raised;
 }

@@ -6,8 +6,7 @@ export class Leaders {
 
   /** Records a node's report, and returns whether it names a new leader. `leader` is null if the node knows none. */
   note(group: string, leader: string | null, term: number): boolean {
-    const known = this.groups.get(group);
-    if (known === undefined) this.groups.set(group, undefined);
+    const known = this.groups.getOrInsert(group, undefined);
     if (leader === null || (known !== undefined && known.term > term)) return false;
     // In Paxos, several nodes can claim to lead the same round. The one with the highest name wins.
     if (known?.term === term && leader <= known.leader) return false;

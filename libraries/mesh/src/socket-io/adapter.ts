@@ -86,8 +86,7 @@ export function createAdapter(mesh: Mesh, options: MeshAdapterOptions = {}): Ser
   const channels = new WeakMap<Server, Channel<Message>>();
   // Socket.IO calls this with `new` for each namespace, so it cannot be an arrow function.
   return function (namespace: Namespace) {
-    const channel = channels.get(namespace.server) ?? new Channel<Message>(mesh, key);
-    channels.set(namespace.server, channel);
+    const channel = channels.getOrInsertComputed(namespace.server, () => new Channel(mesh, key));
     return new MeshAdapter(namespace, channel, timeoutMs);
   };
 }

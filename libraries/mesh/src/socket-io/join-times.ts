@@ -10,7 +10,7 @@ export class JoinTimes {
   private readonly sockets = new Map<string, Map<string, number>>();
 
   onJoin(id: string, room: string, wallMs: number): void {
-    this.sockets.set(id, (this.sockets.get(id) ?? new Map<string, number>()).set(room, wallMs));
+    this.sockets.getOrInsertComputed(id, () => new Map()).set(room, wallMs);
   }
 
   onLeave(id: string, room: string): void {

@@ -50,11 +50,7 @@ const NO_TAGS: Tags = Object.freeze({});
 const unpacked = new WeakMap<Uint8Array, Tags>();
 
 function unpackTags(meta: Uint8Array): Tags {
-  const known = unpacked.get(meta);
-  if (known !== undefined) return known;
-  const value = readTags(meta);
-  unpacked.set(meta, value);
-  return value;
+  return unpacked.getOrInsertComputed(meta, readTags);
 }
 
 function readTags(meta: Uint8Array): Tags {

@@ -20,9 +20,7 @@ const combined = new WeakMap<World, AbortSignal[]>();
 export function patchAbortSignals(patches: Patches): void {
   patches.divert(mainGlobal.AbortSignal, "any", ({ world }, _, original) => {
     const signal = original() as AbortSignal;
-    const signals = combined.get(world) ?? [];
-    combined.set(world, signals);
-    signals.push(signal);
+    combined.getOrInsert(world, []).push(signal);
     return signal;
   });
   // For `AbortSignal.timeout`, removing the listeners is not enough. Node keeps the signal's timer until the signal is

@@ -110,8 +110,7 @@ function refill(process: AppProcess, array: unknown, whole: unknown = array): un
 }
 
 function hasOutlivedRun(buffer: object, world: World): boolean {
-  if (!firstFilled.has(buffer)) firstFilled.set(buffer, new WeakRef(world));
-  return firstFilled.get(buffer)!.deref() !== world;
+  return firstFilled.getOrInsertComputed(buffer, () => new WeakRef(world)).deref() !== world;
 }
 
 /** Returns a result, or passes it to the callback if the caller has given one. */

@@ -60,10 +60,7 @@ export class WaitGraph {
 
 function successorsOf(edges: readonly Edge[]): ReadonlyMap<string, readonly string[]> {
   const successors = new Map<string, string[]>();
-  for (const [from, to] of edges) {
-    if (!successors.has(from)) successors.set(from, []);
-    successors.get(from)!.push(to);
-  }
+  for (const [from, to] of edges) successors.getOrInsert(from, []).push(to);
   return successors;
 }
 

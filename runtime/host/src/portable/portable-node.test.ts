@@ -16,8 +16,7 @@ class Network {
   readonly warnings: string[] = [];
 
   start(t: TestContext, name: string, members: HostOptions["members"]) {
-    const blocks = this.disks.get(name) ?? new Map<number, Uint8Array>();
-    this.disks.set(name, blocks);
+    const blocks = this.disks.getOrInsert(name, new Map());
     const keep = (facts: unknown, text?: string): void => void this.warnings.push(text ?? String(facts));
     const logger = { debug() {}, info() {}, warn: keep, error: keep };
     return startMember(t, { name, members, logger, storage: storageIn(blocks), transport: this.transport(name) });

@@ -65,9 +65,7 @@ export class TableBatch {
     const places = all.map((edit) => {
       const accepted = this.accept(edit, known);
       if (accepted === undefined) return undefined;
-      const edits = byName.get(edit.name) ?? [];
-      byName.set(edit.name, edits);
-      return edits.push(accepted) - 1;
+      return byName.getOrInsert(edit.name, []).push(accepted) - 1;
     });
     const entries = new Map(Array.from(byName, ([name, edits]) => [name, this.append(name, { type: "edits", edits })]));
     const resultOf = (place: number | undefined, at: number): EditResult => {

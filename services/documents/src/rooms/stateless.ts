@@ -80,10 +80,8 @@ export class EarlyMessages {
   keep(address: string, message: Uint8Array): void {
     this.bytes += MESSAGE_BYTES + message.length;
     if (this.bytes > EARLY_BYTES) throw new MalformedInput("too many stateless messages without a token");
-    const messages = this.byAddress.get(address) ?? [];
     // Copy the message, because a view would keep the socket's whole buffer in memory.
-    messages.push(new Uint8Array(message));
-    this.byAddress.set(address, messages);
+    this.byAddress.getOrInsert(address, []).push(new Uint8Array(message));
   }
 
   take(address: string): readonly Uint8Array[] {

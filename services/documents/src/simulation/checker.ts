@@ -119,8 +119,7 @@ export class Checker {
 
   /** Checks a replica after an update. For each writer, it must have all edits up to some point, and no later one. */
   checkOrder(owner: string, doc: Doc): void {
-    const counts = this.received.get(doc) ?? new Map<number, number>();
-    this.received.set(doc, counts);
+    const counts = this.received.getOrInsertComputed(doc, () => new Map());
     for (const [client, edits] of this.written) {
       let count = counts.get(client) ?? 0;
       while (count < edits.length && includes(doc, edits[count]!.update)) count++;

@@ -106,7 +106,7 @@ export class EtcdOptions {
   }
 
   note(setting: string, reason: string): void {
-    this.unused.set(reason, (this.unused.get(reason) ?? new Set()).add(setting));
+    this.unused.getOrInsert(reason, new Set()).add(setting);
   }
 }
 

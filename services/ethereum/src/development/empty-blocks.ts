@@ -56,8 +56,7 @@ function collect(writes: Writes, header: BlockHeader): void {
   for (const { address, slot, value } of startWrites(header)) {
     // Skip zero values. The beacon root is 0 in every block here, so its slots stay empty.
     if (value.every((byte) => byte === 0)) continue;
-    const slots = writes.get(address) ?? new Map<bigint, Uint8Array>();
-    writes.set(address, slots.set(slot, value));
+    writes.getOrInsert(address, new Map()).set(slot, value);
   }
 }
 

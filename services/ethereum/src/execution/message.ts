@@ -90,9 +90,7 @@ function created(message: Message, gasLimit: bigint, common: Rules): TypedTransa
 export function blockFor(message: Message, block: Block, common: Rules): Block {
   const paid = message.gasPrice ?? message.maxFeePerGas ?? 0n;
   if (paid !== 0n) return block;
-  const free = withoutBaseFee.get(block) ?? emptyBlock(block, { baseFeePerGas: 0n }, common);
-  withoutBaseFee.set(block, free);
-  return free;
+  return withoutBaseFee.getOrInsertComputed(block, () => emptyBlock(block, { baseFeePerGas: 0n }, common));
 }
 
 /** Returns a block without transactions, whose header is the given block's with `changes` applied. */

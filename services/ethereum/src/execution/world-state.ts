@@ -269,8 +269,7 @@ export class WorldState implements StateManagerInterface {
     const bytes = await this.awaitRead(valueAt(this.nodes, root, key));
     // The cast is safe because a storage trie holds only encoded byte strings.
     const value = bytes === undefined ? NOTHING : (RLP.decode(bytes) as Uint8Array);
-    const slot = slots.get(name) ?? { key, current: value, stored: value };
-    slots.set(name, slot);
+    const slot = slots.getOrInsert(name, { key, current: value, stored: value });
     this.cachedValues++;
     return slot;
   }

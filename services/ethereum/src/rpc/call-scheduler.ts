@@ -30,8 +30,7 @@ export class CallScheduler {
   }
 
   async run<T>(name: string, work: () => Promise<T>): Promise<T> {
-    const client = this.clients.get(name) ?? { running: 0, waiting: [] };
-    this.clients.set(name, client);
+    const client = this.clients.getOrInsert(name, { running: 0, waiting: [] });
     await new Promise<void>((resolve) => {
       client.waiting.push(resolve);
       this.begin();

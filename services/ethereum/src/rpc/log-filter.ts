@@ -110,13 +110,10 @@ export function logsOf(executed: ExecutedBlock, filter: LogFilter, removed: bool
 }
 
 function keysOf(executed: ExecutedBlock): readonly LogKeys[] {
-  let keys = keysOfBlocks.get(executed);
-  if (keys === undefined) {
+  return keysOfBlocks.getOrInsertComputed(executed, () => {
     const logs: readonly Log[] = executed.receipts.flatMap((receipt) => receipt.logs);
-    keys = logs.map(([address, topics]) => [address, ...topics].map(logValue));
-    keysOfBlocks.set(executed, keys);
-  }
-  return keys;
+    return logs.map(([address, topics]) => [address, ...topics].map(logValue));
+  });
 }
 
 function matches(keys: LogKeys, { addresses, topics }: LogFilter): boolean {

@@ -18,9 +18,7 @@ export function suggestedTip(client: ExecutionClient): bigint {
   const { chain, pool } = client;
   if (client.rules.freeGas) return 0n;
   if (pool.size <= FEW) return GWEI;
-  const tip = tips.get(chain.head) ?? tipForNextBlock(client);
-  tips.set(chain.head, tip);
-  return tip;
+  return tips.getOrInsertComputed(chain.head, () => tipForNextBlock(client));
 }
 
 function tipForNextBlock(client: ExecutionClient): bigint {

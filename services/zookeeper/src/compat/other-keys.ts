@@ -111,11 +111,10 @@ export function rejectUnsupported(settings: Settings, when: keyof typeof REJECTE
 
 /** Explains why these keys have no effect, with one sentence for each distinct reason. */
 export function explainUnused(keys: readonly string[]): readonly string[] {
-  const byReason = new Map<string, readonly string[]>();
-  for (const key of keys) {
-    const [reason = UNKNOWN] = Object.entries(WITHOUT_EFFECT).find(([, all]) => patternOf(all).test(key)) ?? [];
-    byReason.set(reason, [...(byReason.get(reason) ?? []), key]);
-  }
+  const byReason = Map.groupBy(
+    keys,
+    (key) => Object.entries(WITHOUT_EFFECT).find(([, all]) => patternOf(all).test(key))?.[0] ?? UNKNOWN,
+  );
   return Array.from(byReason, ([reason, all]) => `${all.join(", ")}: no effect: ${reason}`);
 }
 

@@ -39,9 +39,7 @@ export function dump({ store: { sessions, tree }, clients, role }: ServerView): 
 function byExpiry(title: string, items: readonly Expiring[]): readonly string[] {
   const sets = new Map<string, string[]>();
   for (const [text, expiresMs] of items.toSorted(([, a], [, b]) => a - b)) {
-    const date = inJavaFormat(expiresMs);
-    if (!sets.has(date)) sets.set(date, []);
-    sets.get(date)!.push(text);
+    sets.getOrInsert(inJavaFormat(expiresMs), []).push(text);
   }
   const listed = Array.from(sets, ([date, texts]) => [`${texts.length} expire at ${date}:`, ...texts].join("\n\t"));
   return [`${title} Sets (${sets.size})/(${items.length}):`, ...listed];

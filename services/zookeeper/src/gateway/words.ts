@@ -202,7 +202,7 @@ function grouped<K, V>(
   for (const [{ session }, paths] of [...data.byWatcher, ...persistent.byWatcher, ...recursive.byWatcher]) {
     for (const path of paths) {
       const [key, value] = entryOf(session, path);
-      found.set(key, (found.get(key) ?? new Set<V>()).add(value));
+      found.getOrInsertComputed(key, () => new Set()).add(value);
     }
   }
   return new Map(Array.from(found, ([key, values]) => [key, [...values]]));

@@ -59,7 +59,7 @@ export class ImportedTree {
     this.nodes.set(path, node);
     if (node.lifetime?.type !== "ephemeral") return;
     const { session } = node.lifetime;
-    this.owned.set(session, (this.owned.get(session) ?? new Set<string>()).add(path));
+    this.owned.getOrInsertComputed(session, () => new Set()).add(path);
   }
 
   /**

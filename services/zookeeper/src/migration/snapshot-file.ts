@@ -154,7 +154,7 @@ export function* writeSnapshotFile(
     writer.int(timeoutMs);
   });
   const numbers = new Map<Acl, number>();
-  for (const { acl } of records) if (!numbers.has(acl)) numbers.set(acl, numbers.size + 1);
+  for (const { acl } of records) numbers.getOrInsert(acl, numbers.size + 1);
   out.int(numbers.size);
   for (const [acl, number] of numbers) {
     out.long(number);

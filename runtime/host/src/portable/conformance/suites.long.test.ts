@@ -24,7 +24,7 @@ import { kernelCases } from "./kernel-cases.ts";
 /** Remembers the result for each key. */
 function cached<T>(create: () => T): (key: string) => T {
   const values = new Map<string, T>();
-  return (key) => values.get(key) ?? values.set(key, create()).get(key)!;
+  return (key) => values.getOrInsertComputed(key, create);
 }
 
 /**

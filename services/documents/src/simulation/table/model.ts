@@ -18,8 +18,7 @@ export class Model {
 
   /** Applies an entry, and returns the store of its document. */
   apply(entry: Entry): DocumentStore {
-    const store = this.stores.get(entry.name) ?? new DocumentStore();
-    this.stores.set(entry.name, store);
+    const store = this.stores.getOrInsertComputed(entry.name, () => new DocumentStore());
     const result = store.apply(entry.command, entry);
     const command = decode(commandCodec, entry.command);
     const { type } = command.type === "awaited" ? command.command : command;

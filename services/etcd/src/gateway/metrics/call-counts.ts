@@ -111,9 +111,7 @@ export class CallCounts implements CallObserver {
    */
   private versionCountsOf(text: string): VersionCounts {
     const version = this.byVersion.size < MAX_VERSIONS && /^[\w.+-]{1,32}$/.test(text) ? text : UNKNOWN_VERSION;
-    const counts = this.byVersion.get(version) ?? { unary: 0, stream: 0 };
-    this.byVersion.set(version, counts);
-    return counts;
+    return this.byVersion.getOrInsert(version, { unary: 0, stream: 0 });
   }
 
   private countsOf(path: string): MethodCounts {

@@ -39,8 +39,7 @@ export function observeNode(
     return Array.from(roundTrips, ([To, buckets]) => ({ labels: { To }, buckets }));
   });
   const observeRoundTrip = (peer: string, seconds: number): void => {
-    if (!roundTrips.has(peer)) roundTrips.set(peer, new Buckets(ROUND_TRIP_BUCKETS));
-    roundTrips.get(peer)!.observe(seconds);
+    roundTrips.getOrInsertComputed(peer, () => new Buckets(ROUND_TRIP_BUCKETS)).observe(seconds);
   };
   node.roundTripListeners.add(observeRoundTrip);
   return () => {
