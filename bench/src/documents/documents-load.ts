@@ -77,7 +77,7 @@ class Person {
     const isHocuspocus = provider === "hocuspocus";
     this.client = client;
     this.address = isHocuspocus ? encode(text, name) : new Uint8Array();
-    let onDocument = (): void => {};
+    const { promise: received, resolve: onDocument } = Promise.withResolvers<void>();
     this.socket = new WebSocketClient(isHocuspocus ? url : `${url}/${name}`, (whole) => {
       this.received++;
       const message = whole.subarray(this.address.length);
@@ -86,7 +86,6 @@ class Person {
       else if (message[1] === STEP_2) onDocument();
       else for (const key of keysOf(bytes.read(new Reader(message.subarray(2))))) onUpdate(key);
     });
-    const received = new Promise<void>((resolve) => (onDocument = resolve));
     this.opened = this.socket.opened.then(() => {
       // Authenticate with an empty token.
       if (isHocuspocus) this.send([AUTH, 0], Buffer.of());

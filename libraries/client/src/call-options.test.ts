@@ -105,8 +105,7 @@ for (const [server, scheme, start] of [
     });
 
     await t.test("a transaction whose function outlasts the timeout does not commit", async () => {
-      let finish = (): void => {};
-      const slow = new Promise<void>((resolve) => (finish = resolve));
+      const { promise: slow, resolve: finish } = Promise.withResolvers<void>();
       const txn = other.txn((tx) => slow.then(() => tx.put("slow", "1")), { timeoutMs: 1 });
       await assert.rejects(txn, { code: "unavailable", outcome: "never" });
       finish();

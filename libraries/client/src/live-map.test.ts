@@ -6,8 +6,7 @@ import { startNode, startZooKeeperNode } from "./suites/servers.fixture.ts";
 test("a map that is closed while it reads does not change, and reports nothing more", async (t) => {
   const q = (await startZooKeeperNode(t)).client();
   const reported: string[] = [];
-  let onClosed = (): void => {};
-  const closed = new Promise<void>((resolve) => (onClosed = resolve));
+  const { promise: closed, resolve: onClosed } = Promise.withResolvers<void>();
   const onChange = (name: string): void => {
     reported.push(name);
     for (const map of maps) void map.close();

@@ -28,8 +28,7 @@ test("many calls of one client share their reads of a queue", async (t) => {
   const listing = read("getChildren2", "/").op;
   const { mock } = t.mock.method(ClientConnection.prototype, "request");
   const lists = (): number => mock.calls.filter((call) => call.arguments[0].op === listing).length;
-  let open!: () => void;
-  const gate = new Promise<void>((resolve) => (open = resolve));
+  const { promise: gate, resolve: open } = Promise.withResolvers<void>();
   const calls = Array.from({ length: 300 }, () => q.lock("jobs", () => gate));
   await until(() => mock.calls.filter((call) => call.arguments[0].op === read("exists", "/").op).length === 300);
   assert.ok(lists() < 150, `${lists()} reads for 300 joins`);

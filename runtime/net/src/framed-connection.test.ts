@@ -35,8 +35,7 @@ async function serve(
 ) {
   const warned: string[] = [];
   const warnings = new PeerWarnings((_from, warning) => warned.push(warning));
-  let accepted: (connection: Connection) => void = () => {};
-  const connected = new Promise<Connection>((resolve) => (accepted = resolve));
+  const { promise: connected, resolve: accepted } = Promise.withResolvers<Connection>();
   const port = new Port({
     onConnection: (incoming) => {
       const connection: Connection = new FramedConnection(incoming, {
@@ -205,8 +204,7 @@ test("incomplete messages use only the memory of their own port", async () => {
 });
 
 test("close waits for the responses to messages that are being handled", async () => {
-  let onQuestion: (finish: () => void) => void = () => {};
-  const asked = new Promise<() => void>((resolve) => (onQuestion = resolve));
+  const { promise: asked, resolve: onQuestion } = Promise.withResolvers<() => void>();
   const { port, client } = await serve((_frame, done, connection) => {
     onQuestion(() => {
       connection.send(text("late"));

@@ -31,8 +31,7 @@ test("a checkpoint that is abandoned replaces nothing, also if its records throw
   const disk = new SimulatedDisk();
   const { wal, failures } = await open(disk);
   wal.append(1, payload(1, 10));
-  let onRead = (): void => {};
-  const read = new Promise<void>((resolve) => (onRead = resolve));
+  const { promise: read, resolve: onRead } = Promise.withResolvers<void>();
   function* records(): Generator<Uint8Array> {
     yield payload(2, 10);
     onRead();

@@ -65,8 +65,7 @@ export const zookeeper: Protocol<Request> = {
 
 async function open(endpoint: string, number: number, session?: zk.SessionKey) {
   const events: string[] = [];
-  let onClose!: () => void;
-  const closed = new Promise<void>((resolve) => (onClose = resolve));
+  const { promise: closed, resolve: onClose } = Promise.withResolvers<void>();
   const { connection, session: key } = await zk.ClientConnection.open(endpoint, {
     session,
     login: number === 1 ? LOGIN : undefined,

@@ -29,8 +29,7 @@ test("a node that cannot start is restarted after longer and longer pauses", asy
   // Pretend that the supervisor has been running for a minute.
   t.mock.method(performance, "now", () => 60_000);
   const pauses: (number | undefined)[] = [];
-  let end: () => void = () => {};
-  const ended = new Promise<void>((resolve) => (end = resolve));
+  const { promise: ended, resolve: end } = Promise.withResolvers<void>();
   const supervisor = new Supervisor({
     plans: [plan],
     restart: true,

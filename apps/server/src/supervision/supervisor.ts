@@ -34,8 +34,7 @@ export class Supervisor {
   private readonly options: SupervisorOptions;
   private readonly all = new Map<string, SupervisedService>();
   private hasStarted = false;
-  private onStarted: () => void = () => {};
-  private readonly started = new Promise<void>((resolve) => (this.onStarted = resolve));
+  private readonly started = Promise.withResolvers<void>();
 
   constructor(options: SupervisorOptions) {
     this.options = options;
@@ -121,12 +120,12 @@ export class Supervisor {
     const failures = Array.from(this.all.values(), ({ failure }) => failure);
     if (failures.length > 0 && !failures.includes(undefined)) throw failures[0]!.error;
     this.hasStarted = true;
-    this.onStarted();
+    this.started.resolve();
   }
 
   async close(graceMs: number): Promise<void> {
     const closed = Array.from(this.all.values(), (service) => service.close(graceMs));
-    this.onStarted();
+    this.started.resolve();
     await Promise.all(closed);
   }
 
@@ -138,7 +137,7 @@ export class Supervisor {
       definition,
       node,
       logger,
-      started: this.started,
+      started: this.started.promise,
       prepare: (fail) => prepare(definition, { fail, clock: guardedClock(fail) }),
       onServing: (addresses) => {
         this.update();

@@ -100,8 +100,7 @@ export function testFaults(
     const node = await cluster.leader();
     const [first, second] = [client(node), client(...cluster.nodes.filter((each) => each !== node))];
     const events: string[] = [];
-    let onElected = (): void => {};
-    const elected = new Promise<void>((resolve) => (onElected = resolve));
+    const { promise: elected, resolve: onElected } = Promise.withResolvers<void>();
     const stopped = new AbortController();
     const leading = first.lead(
       "job",

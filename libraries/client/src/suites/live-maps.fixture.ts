@@ -18,8 +18,7 @@ export function testLiveMaps(server: string, start: StartServer): void {
       ["rate", "20"],
       ["deep/burst", "5"],
     ]);
-    let onEnd = (): void => {};
-    const ended = new Promise<void>((resolve) => (onEnd = resolve));
+    const { promise: ended, resolve: onEnd } = Promise.withResolvers<void>();
     const limits = await b.live("limits/", () => {
       const isSame = limits.size === 2 && [...wanted].every(([key, value]) => limits.get(key) === value);
       if (isSame) onEnd();

@@ -44,8 +44,7 @@ export function testWatches(server: string, start: StartServer): void {
     const [a, b] = [client(), client()];
     await a.put("limits/rate", "10");
     const changes: unknown[] = [];
-    let onLast = (): void => {};
-    const last = new Promise<void>((resolve) => (onLast = resolve));
+    const { promise: last, resolve: onLast } = Promise.withResolvers<void>();
     const limits = await b.live("limits/", (name, value) => {
       changes.push([name, value, limits.size]);
       if (value === undefined) onLast();

@@ -51,8 +51,7 @@ test("a member with another secret is not let in", async (t) => {
 test("while apply hangs, the members go on talking, and commands queue up to a limit", async (t) => {
   const members = new Members(t, "abc");
   await members.openAll();
-  let release!: () => void;
-  const released = new Promise<void>((resolve) => (release = resolve));
+  const { promise: released, resolve: release } = Promise.withResolvers<void>();
   for (const name of NAMES) members.machine(name).gate = () => released;
   const calls: Promise<unknown>[] = [];
   const replica = members.replica("a");

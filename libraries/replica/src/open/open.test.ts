@@ -12,8 +12,7 @@ import { open, Refusal } from "@quorate/package/consensus";
 import { encoded, Journal, Members, StoredJournal } from "./members.fixture.ts";
 
 function gate(): { readonly opened: Promise<void>; readonly open: () => void } {
-  let release!: () => void;
-  const opened = new Promise<void>((resolve) => (release = resolve));
+  const { promise: opened, resolve: release } = Promise.withResolvers<void>();
   return { opened, open: release };
 }
 

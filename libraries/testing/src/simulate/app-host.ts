@@ -54,7 +54,7 @@ export class AppHost<Result> implements WorldNode {
   private readonly world: World;
   private readonly definition: HostDefinition<Result>;
   private messaging: Messaging | undefined;
-  private resolve!: (result: Result) => void;
+  private readonly done = Promise.withResolvers<Result>();
 
   constructor(world: World, definition: HostDefinition<Result>) {
     this.world = world;
@@ -66,7 +66,7 @@ export class AppHost<Result> implements WorldNode {
     };
     this.handle = {
       name,
-      done: new Promise((resolve) => (this.resolve = resolve)),
+      done: this.done.promise,
       pause: act("pause"),
       resume: act("resume"),
       crash: act("crash"),
@@ -130,7 +130,7 @@ export class AppHost<Result> implements WorldNode {
       if (!process.isAlive) return;
       this.hasReturned = true;
       if (name !== TEST && !this.keepsRunning) this.world.note(name, "returns");
-      this.resolve(result);
+      this.done.resolve(result);
     };
     const delayMs = name === TEST ? 0 : 1 + this.world.random("starts").below(START_SPREAD_MS);
     process.after(delayMs, () => void run().catch((error: unknown) => process.fail(error)));
@@ -140,7 +140,7 @@ export class AppHost<Result> implements WorldNode {
     const modules = new OwnModules(file, this.definition.ownPackages ?? []);
     // The cast is safe because a host with an entry file has no result.
     const supervisor = new Supervisor(process, this.definition.listens === true, () =>
-      this.resolve(undefined as Result),
+      this.done.resolve(undefined as Result),
     );
     process.supervisor = supervisor;
     return supervisor.watch(modules.load(process));

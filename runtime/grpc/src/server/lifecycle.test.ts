@@ -106,11 +106,10 @@ test("responses are sent in one write at the end of the host's turn", async () =
 test("a failing connection also writes only at the end of the turn", async () => {
   const turns: (() => void)[] = [];
   const [server, port] = await serve({ turn: { atEnd: (flush) => turns.push(flush) } });
-  let called: (() => void) | undefined;
-  const handled = new Promise<void>((resolve) => (called = resolve));
+  const { promise: handled, resolve: called } = Promise.withResolvers<void>();
   server.unary("/x.Y/Last", (call) => {
     call.respond(Buffer.alloc(1));
-    called?.();
+    called();
   });
   const client = new RawClient(port);
   const last = grpcHeaders.map(([name, value]) =>

@@ -128,8 +128,7 @@ export class NetworkNode {
   private readonly schedule: Schedule;
   /** Watches the other validators. It exists only under Byzantine consensus, once the chain is open. */
   private monitor: ValidatorMonitor | undefined;
-  private readonly execution: Promise<OpenExecution>;
-  private onOpen: (execution: OpenExecution) => void = () => {};
+  private readonly execution = Promise.withResolvers<OpenExecution>();
   private readonly consensus: Driver<EngineVocabulary>;
   private readonly overlay: Overlay;
   private readonly metrics: SampledMetrics;
@@ -156,7 +155,6 @@ export class NetworkNode {
     this.options = { ...options, chain };
     this.metrics = new SampledMetrics(node.metrics.registry);
     this.createdMs = node.clock.wallMs();
-    this.execution = new Promise((resolve) => (this.onOpen = resolve));
     const signer = key && signerOf(key);
     this.address = signer?.address;
     const { engine, genesis, genesisHash, stakeState, validatorSet, headMs } = createEngine({
@@ -175,7 +173,7 @@ export class NetworkNode {
     this.schedule = new Schedule({ transitions, osakaTime: chain.osakaTime });
     this.miner = new Miner((header, nonce) => this.adapter.onMined(header, nonce));
     this.adapter = new ConsensusAdapter({
-      execution: this.execution,
+      execution: this.execution.promise,
       genesis: genesisHash,
       limitMs: () => this.pace.proposeMs,
       validators: () => engine.validators,
@@ -287,7 +285,7 @@ export class NetworkNode {
     this.monitor = await this.openMonitor(this.open);
     const storedHeight = numberOf(client.chain.head);
     await this.sync.start(this.open);
-    this.onOpen(this.open);
+    this.execution.resolve(this.open);
     const own = new OwnTransactions(client, (transaction) => this.overlay.spread(transaction));
     this.own = own;
     this.demand = this.demandOf(client);
@@ -436,7 +434,7 @@ export class NetworkNode {
   private async validators(): Promise<readonly ValidatorSummary[]> {
     const state = this.stakeState();
     if (state === undefined) return this.engine.validators;
-    const { client } = await this.execution;
+    const { client } = await this.execution.promise;
     return summariesOf(state, client.stateAfter(client.chain.head));
   }
 

@@ -54,8 +54,7 @@ export class Backend {
   /** During `COPY FROM STDIN`, it is the server that waits. */
   private isCopying = false;
   private isSynced = true;
-  private onAnswered: (() => void) | undefined;
-  private answer: Promise<void> | undefined;
+  private answer: PromiseWithResolvers<void> | undefined;
   private readonly takesNotice: (code: string, text: string) => boolean;
 
   /** @param takesNotice - Returns true for a notice that is meant for us, and not for the application. */
@@ -107,7 +106,7 @@ export class Backend {
   /** Resolves as soon as the backend is not busy. */
   answered(): Promise<void> {
     if (!this.isBusy) return Promise.resolve();
-    return (this.answer ??= new Promise((resolve) => (this.onAnswered = resolve)));
+    return (this.answer ??= Promise.withResolvers()).promise;
   }
 
   /**
@@ -160,7 +159,7 @@ export class Backend {
   }
 
   private wake(): void {
+    this.answer?.resolve();
     this.answer = undefined;
-    this.onAnswered?.();
   }
 }

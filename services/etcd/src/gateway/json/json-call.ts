@@ -70,8 +70,7 @@ export class JsonCall implements ServerCall {
   /** How much of `memory` this call has taken, for text that it holds back or that the client has not read yet. */
   private charged = 0;
   private onHandled: ((code: StatusCode) => void) | undefined;
-  private held: Promise<void> | undefined;
-  private onRelease: (() => void) | undefined;
+  private held: PromiseWithResolvers<void> | undefined;
 
   /** @param memory - The budget for responses that clients have not read yet. All calls share it. */
   constructor(request: HttpRequest, response: HttpResponse, { schema }: JsonMethod, memory: SharedBudget) {
@@ -114,17 +113,17 @@ export class JsonCall implements ServerCall {
   }
 
   hold(): void {
-    this.held ??= new Promise((resolve) => (this.onRelease = resolve));
+    this.held ??= Promise.withResolvers();
   }
 
   release(): void {
+    this.held?.resolve();
     this.held = undefined;
-    this.onRelease?.();
   }
 
   /** Resolves when the next request may be read. */
   async released(): Promise<void> {
-    if (!this.done) await this.held;
+    if (!this.done) await this.held?.promise;
   }
 
   /** Ends the call because of an error that its handler has not seen. */
