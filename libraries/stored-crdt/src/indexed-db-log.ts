@@ -90,7 +90,7 @@ async function takeActor(database: Database): Promise<HeldActor> {
       if (held !== undefined) return held;
     }
     // Each edit names its actor, so the name is short: 48 random bits in eight characters.
-    const fresh = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(6))));
+    const fresh = crypto.getRandomValues(new Uint8Array(6)).toBase64();
     await transact(database, ACTORS, "readwrite", (store) => [store.add(fresh)]);
   }
 }

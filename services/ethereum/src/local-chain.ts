@@ -40,7 +40,7 @@ export function localChain(
     const [key, keyFile] = [derivedKey(KEY_PASSPHRASE, name), path.join(directory, `${name}.validator`)];
     if (isNew) {
       markFounder(path.join(directory, name), "all");
-      fs.writeFileSync(keyFile, Buffer.from(key).toString("hex"), { mode: 0o600 });
+      fs.writeFileSync(keyFile, key.toHex(), { mode: 0o600 });
     }
     return { name, peer, keyFile, address: addressOf(key) };
   });

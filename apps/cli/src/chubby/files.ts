@@ -99,7 +99,7 @@ export async function list(directory: string = "/", flags: ClusterFlags, termina
 function print({ contents, stat }: FileContents, { json }: ClusterFlags, terminal: Terminal): void {
   if (json !== true) terminal.write(contents);
   else {
-    const text = Buffer.from(contents).toString("base64");
+    const text = contents.toBase64();
     terminal.write(`${JSON.stringify({ ...stat, contents: text })}\n`);
   }
 }

@@ -34,11 +34,11 @@ export function parseKey(text: string): Uint8Array {
  */
 export function decodeBase64(text: string): Uint8Array | undefined {
   const bytes = new Uint8Array(Buffer.from(text, "base64"));
-  return Buffer.from(bytes).toString("base64") === text ? bytes : undefined;
+  return bytes.toBase64() === text ? bytes : undefined;
 }
 
 export function encodeBase64(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString("base64");
+  return bytes.toBase64();
 }
 
 /**

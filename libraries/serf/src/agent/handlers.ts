@@ -215,12 +215,8 @@ function details(event: AgentEvent): Readonly<Record<string, unknown>> {
     case "members":
       return { members: event.members.map(({ name, address, tags, status }) => ({ name, address, tags, status })) };
     case "user":
-      return { name: event.name, ltime: event.ltime, payload: base64(event.payload) };
+      return { name: event.name, ltime: event.ltime, payload: event.payload.toBase64() };
     case "query":
-      return { name: event.query.name, ltime: event.query.ltime, payload: base64(event.query.payload) };
+      return { name: event.query.name, ltime: event.query.ltime, payload: event.query.payload.toBase64() };
   }
-}
-
-function base64(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString("base64");
 }

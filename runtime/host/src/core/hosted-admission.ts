@@ -221,7 +221,7 @@ export class HostedAdmission {
 
 /** Returns a random id for one start of a node. It is short, because every message of a portable host carries two. */
 export function newRun(): string {
-  return Array.from(crypto.getRandomValues(new Uint8Array(6)), (byte) => byte.toString(16).padStart(2, "0")).join("");
+  return crypto.getRandomValues(new Uint8Array(6)).toHex();
 }
 
 /**

@@ -24,7 +24,7 @@ export function droppedIn(dataDir: string): NonNullable<Dependencies["keepDroppe
     const time = new Date().toISOString().replaceAll(":", "-");
     const file = path.join(directory, `${time}-group-${group}.jsonl`);
     const lines = entries.map(({ term, kind, data }, at) => {
-      const base64 = Buffer.from(data).toString("base64");
+      const base64 = data.toBase64();
       return `${JSON.stringify({ index: index + at, term, kind, base64 })}\n`;
     });
     replaceFile(file, lines.join(""), 0o600);

@@ -171,7 +171,7 @@ export function responseTo(answer: Answer): HttpResponse {
       // All numbers of this API are whole, because clients in typed languages read them as integers.
       return json(200, { ...answer, leaseMs: Math.floor(answer.leaseMs) });
     case "file":
-      return json(200, { ...answer, contents: Buffer.from(answer.contents).toString("base64") });
+      return json(200, { ...answer, contents: answer.contents.toBase64() });
     default:
       return json(200, answer);
   }

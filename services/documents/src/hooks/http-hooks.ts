@@ -51,7 +51,7 @@ export function httpHooks({ urls, key, timeoutMs }: HttpHooksOptions): Hooks {
       return isJson ? (JSON.parse(bytes.toString()) as Record<string, Json>) : bytes;
     },
     change: (change) => {
-      const update = Buffer.from(change.update).toString("base64");
+      const update = change.update.toBase64();
       return post("change", { ...change, update }, [200, 201, 202, 204]);
     },
     stateless: async (message) => {

@@ -57,7 +57,7 @@ export async function saveTo(database: Database, request: SaveRequest): Promise<
   const snapshots = request.snapshots.map(({ name, isUndelivered, state }) => [
     hexOf(name),
     isUndelivered,
-    base64Of(state),
+    state.toBase64(),
   ]);
   await transfer(database, { ...request, snapshots });
 }
@@ -94,10 +94,10 @@ function call(database: Database, request: object, options: QueryOptions): Promi
 
 function writeJson({ commands, unrevoked, revocations, messages, presence }: TableWrite): object {
   return {
-    commands: commands.map(({ name, command }) => [hexOf(name), base64Of(command)]),
+    commands: commands.map(({ name, command }) => [hexOf(name), command.toBase64()]),
     unrevoked: unrevoked.map(hexOf),
     revocations: revocations.map(({ scope, name }) => [scope, hexOf(name)]),
-    messages: messages && base64Of(messages),
+    messages: messages?.toBase64(),
     presence,
   };
 }
@@ -123,10 +123,6 @@ function entryOf([position, timeMs, name, command]: EntryJson): Entry {
 
 function hexOf(name: string): string {
   return Buffer.from(name).toString("hex");
-}
-
-function base64Of(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
 }
 
 function nameOf(base64: string): string {

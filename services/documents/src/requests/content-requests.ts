@@ -53,7 +53,7 @@ const STOPPING: LoadFailure = { type: "unavailable", reason: "this node is stopp
 const FORMS: Readonly<Record<string, (doc: Doc, root: string | undefined) => Answer>> = {
   update: (doc) => ({ status: 200, type: "application/octet-stream", body: doc.encode() }),
   json: (doc) => jsonAnswer(200, contentOf(doc)),
-  editable: (doc) => jsonAnswer(200, { base: Buffer.from(doc.encode()).toString("base64"), content: contentOf(doc) }),
+  editable: (doc) => jsonAnswer(200, { base: doc.encode().toBase64(), content: contentOf(doc) }),
   text: (doc, root) => ({ status: 200, type: "text/plain; charset=utf-8", body: textOf(doc, root) }),
 };
 

@@ -79,7 +79,7 @@ export async function decodeState(bytes: Uint8Array, rules: Rules): Promise<Save
   }
   return {
     blocks: blocks.map((block) => decodeExecuted(block, rules)),
-    nodes: nodes.map(([key, value]) => [Buffer.from(key).toString("hex"), value]),
+    nodes: nodes.map(([key, value]) => [key.toHex(), value]),
     clock,
   };
 }

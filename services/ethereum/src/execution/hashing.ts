@@ -37,7 +37,7 @@ export function textOf(bytes: Uint8Array): string {
 
 /** Returns the key under which the store has a trie node with this hash. */
 export function keyOf(hash: Uint8Array): string {
-  return Buffer.from(hash).toString("hex");
+  return hash.toHex();
 }
 
 function compute(data: Uint8Array): Uint8Array {

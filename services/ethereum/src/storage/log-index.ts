@@ -43,7 +43,7 @@ export function sortable(height: number): string {
 }
 
 export function logValue(bytes: Uint8Array): LogValue {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("hex");
+  return bytes.toHex();
 }
 
 /** Returns the keys that the index has for a canonical block. */

@@ -134,6 +134,6 @@ async function touched(
 }
 
 function wordsOf(memory: Uint8Array): readonly string[] {
-  const text = Buffer.from(memory).toString("hex");
+  const text = memory.toHex();
   return (text.match(/.{64}/g) ?? []).map((each) => `0x${each}`);
 }

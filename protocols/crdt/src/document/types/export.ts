@@ -143,7 +143,7 @@ export function unitJson(store: Store, item: number, offset: number, depth: numb
 function valueJson(value: Value): Json {
   if (typeof value === "bigint") return String(value);
   if (typeof value !== "object" || value === null) return value ?? null;
-  if (value instanceof Uint8Array) return base64(value);
+  if (value instanceof Uint8Array) return value.toBase64();
   if (Array.isArray(value)) return value.map(valueJson);
   return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, valueJson(each)]));
 }
@@ -233,15 +233,4 @@ function linesOf({ type, text, content = [] }: TreeNode): string {
 /** Refuses nesting that would overflow the call stack. */
 export function checkDepth(depth: number): void {
   if (depth > MAX_DEPTH) throw new DocumentError("too-large", "shared types nested too deeply");
-}
-
-/** Browsers and Node both have `btoa`, but this package is compiled without the type definitions of either. */
-declare function btoa(binary: string): string;
-
-function base64(bytes: Uint8Array): string {
-  let binary = "";
-  for (let at = 0; at < bytes.length; at += 8192) {
-    binary += String.fromCharCode(...bytes.subarray(at, at + 8192));
-  }
-  return btoa(binary);
 }

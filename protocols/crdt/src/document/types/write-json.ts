@@ -181,8 +181,7 @@ class JsonWriter {
   private inputOf(json: Json, model: number | undefined): Input {
     const { store } = this;
     if (model !== undefined && store.kind(model) === BINARY && typeof json === "string") {
-      if (json.length % 4 === 0 && BASE64.test(json))
-        return Uint8Array.from(atob(json), (letter) => letter.charCodeAt(0));
+      if (json.length % 4 === 0 && BASE64.test(json)) return Uint8Array.fromBase64(json);
     }
     const like = this.branchIn(model);
     const form = like && formOf(store, like);
@@ -309,6 +308,3 @@ function checkNesting(json: Json, depth: number): void {
 function malformed(reason: string): DocumentError {
   return new DocumentError("malformed", reason);
 }
-
-/** Browsers and Node both have `atob`, but this package is compiled without the type definitions of either. */
-declare function atob(base64: string): string;
