@@ -3,10 +3,9 @@
 import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 
-const directory = path.dirname(fileURLToPath(import.meta.url));
+const directory = import.meta.dirname;
 const SUFFIX = ".bench.js";
 /** The compiled file of each benchmark, by its name. */
 const files = new Map(

@@ -17,13 +17,12 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
 
 import { counted, OURS, Samples, setting } from "../samples.ts";
 import { type Job, type Measure, type Result } from "./crdt-job.ts";
 import { GENERATED, hasTraces, readTrace, RECORDED } from "./crdt-traces.ts";
 
-const here = path.dirname(fileURLToPath(import.meta.url));
+const here = import.meta.dirname;
 const isQuick = process.argv.includes("--quick");
 const ROUNDS = setting("ROUNDS", 3);
 const directory = path.resolve(process.env["INIT_CWD"] ?? ".", option("--traces") ?? ".");

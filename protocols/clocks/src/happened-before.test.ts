@@ -20,8 +20,8 @@ const RUNS = Number(process.env["QUORATE_SEEDS"] ?? 150);
 type History = ReadonlySet<number>;
 
 function inclusion(a: History, b: History): Order {
-  const within = [...a].every((event) => b.has(event));
-  const around = [...b].every((event) => a.has(event));
+  const within = a.isSubsetOf(b);
+  const around = b.isSubsetOf(a);
   if (within) return around ? "equal" : "before";
   return around ? "after" : "concurrent";
 }
@@ -132,7 +132,7 @@ interface Holder {
 }
 
 function union(a: History, b: History): History {
-  return new Set([...a, ...b]);
+  return a.union(b);
 }
 
 /** Runs forks, joins, events and messages with at most eight identities. */

@@ -3,7 +3,8 @@
 /**
  * Returns whether a value is an error. Use it instead of `instanceof Error`, which fails for an error from another
  * JavaScript context. Jest runs each test file in a context of its own, but the errors of Node's modules belong to the
- * main one.
+ * main one. `Error.isError` is no substitute: it rejects a DOMException in Bun and Safari, and everywhere the errors of
+ * old libraries that only inherit from `Error.prototype`.
  */
 export function isError(value: unknown): value is Error {
   return value instanceof Error || /^\[object (Error|DOMException)\]$/.test(Object.prototype.toString.call(value));

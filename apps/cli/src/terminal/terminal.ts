@@ -1,5 +1,7 @@
 /** Where a command writes its output. This is an interface so that tests can capture the output. */
 
+import { styleText } from "node:util";
+
 export type Colour = "bold" | "dim" | "red" | "green" | "yellow" | "cyan";
 
 export interface Terminal {
@@ -13,15 +15,6 @@ export interface Terminal {
   readonly interactive: boolean;
 }
 
-const CODES: Readonly<Record<Colour, readonly [number, number]>> = {
-  bold: [1, 22],
-  dim: [2, 22],
-  red: [31, 39],
-  green: [32, 39],
-  yellow: [33, 39],
-  cyan: [36, 39],
-};
-
 /** Whether to use colours: on terminals, unless NO_COLOR (https://no-color.org) is set. */
 export function wantsColour(isTty: boolean, environment: NodeJS.ProcessEnv): boolean {
   const refused = (environment["NO_COLOR"] ?? "") !== "" || environment["TERM"] === "dumb";
@@ -30,11 +23,7 @@ export function wantsColour(isTty: boolean, environment: NodeJS.ProcessEnv): boo
 
 /** Returns a function that colours text with escape codes, or leaves it unchanged if `wanted` is false. */
 export function painter(wanted: boolean): Terminal["paint"] {
-  if (!wanted) return (_colour, text) => text;
-  return (colour, text) => {
-    const [on, off] = CODES[colour];
-    return `\u001B[${on}m${text}\u001B[${off}m`;
-  };
+  return (colour, text) => (wanted ? styleText(colour, text, { validateStream: false }) : text);
 }
 
 /** The terminal of this process. */

@@ -66,8 +66,7 @@ export class LedgerMachine {
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>, position: number): Promise<void> {
-    const all: Uint8Array[] = [];
-    for await (const chunk of chunks) all.push(chunk);
+    const all = await Array.fromAsync(chunks);
     await sleep(20);
     this.state = { ...JSON.parse(new TextDecoder().decode(all[0])), position };
     this.member.ledger = structuredClone(this.state);
@@ -234,9 +233,7 @@ export async function started(members: readonly Member[]): Promise<[Member, Memb
 export async function bytesOf(
   backup: AsyncIterable<Uint8Array> | Promise<AsyncIterable<Uint8Array>>,
 ): Promise<Uint8Array[]> {
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of await backup) chunks.push(chunk);
-  return chunks;
+  return Array.fromAsync(await backup);
 }
 
 /** Returns a backup of existing data, which is one line. */

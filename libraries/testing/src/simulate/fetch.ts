@@ -162,9 +162,7 @@ function dispatch(
 
 async function bytesOf(body: Dispatched["body"]): Promise<Buffer> {
   if (typeof body === "string" || ArrayBuffer.isView(body)) return Buffer.from(body);
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of body ?? []) chunks.push(chunk);
-  return Buffer.concat(chunks);
+  return Buffer.concat(await Array.fromAsync(body ?? []));
 }
 
 /** What both kinds of handler have in common. */

@@ -27,9 +27,7 @@ async function* chunksOf(request: Partial<RangeRequestMessage>): AsyncGenerator<
 }
 
 async function stream(request: Partial<RangeRequestMessage>): Promise<RangeResponseMessage[]> {
-  const chunks = [];
-  for await (const chunk of chunksOf(request)) chunks.push(chunk);
-  return chunks;
+  return Array.fromAsync(chunksOf(request));
 }
 
 function merged(chunks: readonly RangeResponseMessage[]): RangeResponseMessage {

@@ -54,9 +54,8 @@ async function factsAt({ client }: SteppedNode, height: number, contract: Addres
   const state = client.stateAfter(block);
   const slot = await state.storage(contract, setLengthLeft(Uint8Array.of(height), 32));
   const { balance } = await state.account(addresses[2]!);
-  const withLogs: number[] = [];
   const pattern = [new Set([logValue(contract.bytes)])];
-  for await (const each of client.chain.withLogs(pattern, { first: height, last: height })) withLogs.push(each);
+  const withLogs = await Array.fromAsync(client.chain.withLogs(pattern, { first: height, last: height }));
   assert.deepEqual(withLogs, block.receipts[0]?.logs.length ? [height] : []);
   return [[encodeExecuted(block), slot, await state.code(contract)].map((each) => bytesToHex(each)), balance];
 }
