@@ -68,7 +68,7 @@ export async function startCell(
   return endpoint;
 }
 
-const clients = new WeakMap<TestContext, readonly Chubby[]>();
+const clients = new WeakMap<TestContext, Chubby[]>();
 
 /**
  * Closes a client at the end of a test, before the servers stop. Otherwise its `close` would wait for a master that is

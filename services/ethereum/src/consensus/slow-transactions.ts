@@ -87,7 +87,8 @@ export class SlowTransactions {
   private countReport({ block: { header } }: ExecutedBlock): void {
     if (header.extraData.length !== 32) return;
     const hash = bytesToHex(header.extraData);
-    const reporters = this.reporters.getOrInsert(hash, new Set()).add(header.coinbase.toString());
+    const reporters = (this.reporters.get(hash) ?? new Set<string>()).add(header.coinbase.toString());
+    this.reporters.set(hash, reporters);
     const all = this.options.validators();
     // Proof of work has no validators to count, so there any miner's report is enough.
     const reporting = all.filter(({ address }) => reporters.has(address));

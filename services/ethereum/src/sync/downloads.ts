@@ -163,7 +163,8 @@ export class Downloads {
     const origin = this.options.originOf(to);
     const endMs = performance.now() + SERVE_MS;
     if (origin === undefined) return this.read(to, execution, wanted, endMs);
-    const queue = this.queues.getOrInsertComputed(origin, () => new OneAtATime());
+    const queue = this.queues.get(origin) ?? new OneAtATime();
+    this.queues.set(origin, queue);
     const turn = () => this.read(UNKNOWN_NODES, execution, wanted, Math.min(endMs, performance.now() + READ_MS));
     return queue.run(() => this.unknownNodes.run(turn));
   }

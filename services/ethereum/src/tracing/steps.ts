@@ -134,6 +134,6 @@ async function touched(
 }
 
 function wordsOf(memory: Uint8Array): readonly string[] {
-  const text = memory.toHex();
+  const text = Buffer.from(memory).toString("hex");
   return (text.match(/.{64}/g) ?? []).map((each) => `0x${each}`);
 }
