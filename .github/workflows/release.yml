@@ -22,6 +22,11 @@ jobs:
         with:
           node-version: 26
           package-manager-cache: false
+      # npm's provenance needs the repository's address in the manifest, and only a workflow knows it.
+      - name: Name the repository in the manifest
+        run: |
+          address=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY
+          npm pkg set repository.type=git "repository.url=git+$address.git" "homepage=$address#readme" "bugs.url=$address/issues"
       - run: npm run pack
       - name: Check that the tag names the package's version
         run: test -f "quorate-${GITHUB_REF_NAME#v}.tgz"

@@ -12,7 +12,7 @@ const CRASHING_TURN = 4;
 
 /**
  * Returns the home page's Markdown. home.yaml replaces the README's title, and the line that installs the package
- * replaces its commands for a clone. The README's example moves to the top, beside a recording of that example.
+ * replaces its commands. The README's example moves to the top, beside a recording of that example.
  */
 export async function homePage() {
   const readme = readFileSync("README.md", "utf8");
@@ -20,7 +20,7 @@ export async function homePage() {
   const rest = readme
     .replace(section, "")
     .replace(/^# .*/, "## What Quorate is for")
-    .replace(/^```sh\nnpm start[^]*?^```/m, "")
+    .replace(/^With Node 26, install[^]*?(?=^## )/m, "")
     // Leave out the README's instructions for running the examples, because `INSTALL` gives the site's own.
     .replace(/^To run either example, .*/m, "")
     .replace(

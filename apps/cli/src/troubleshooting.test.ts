@@ -66,7 +66,7 @@ test("each reason of a ChubbyError and each exit status is explained", () => {
 });
 
 test("the source contains each message that the page quotes", () => {
-  const folders = ["apps/cli", "apps/server", "client", "package", "runtime", "services"];
+  const folders = ["apps/cli", "apps/server", "libraries", "runtime", "services"];
   const files = [...folders.map((folder) => `${folder}/*.ts`), ":!*.test.ts", ":!*.fixture.ts"];
   const source = execFileSync("git", ["grep", "-h", " ", "--", ...files], {
     cwd: ROOT,

@@ -9,19 +9,17 @@ import path from "node:path";
 import { test } from "node:test";
 
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
-import { Program, run, type Variables } from "@quorate/testkit/programs";
+import { Program, type Variables } from "@quorate/testkit/programs";
 
 import { exampleOf } from "./documented-code.ts";
-import { COMMAND_MS, ROOT } from "./installed-package.ts";
+import { COMMAND_MS, copyRepository } from "./installed-package.ts";
 
 /** The first start downloads the dependencies and builds the package. */
 const START_MS = 600_000;
 
 test("after npm start in a fresh clone, the README's examples and the tour run", async (t) => {
   const clone = temporaryDirectory(t);
-  // Copy the tracked files instead of cloning, so that uncommitted changes are tested too.
-  const tracked = await run("git", ["-C", ROOT, "ls-files"]);
-  for (const file of tracked.stdout.trim().split("\n")) fs.cpSync(path.join(ROOT, file), path.join(clone, file));
+  await copyRepository(clone);
   const start = (program: string, args: readonly string[], variables: Variables = {}) =>
     new Program(program, args, variables, { cwd: clone });
 

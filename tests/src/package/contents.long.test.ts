@@ -9,6 +9,7 @@ import { run } from "@quorate/testkit/programs";
 import { build } from "esbuild";
 
 import { codeOf, exampleOf } from "./documented-code.ts";
+import { PAGES } from "./guide-modules.ts";
 import { COMMAND_MS, InstalledPackage, ROOT } from "./installed-package.ts";
 
 const installed = new InstalledPackage();
@@ -48,10 +49,10 @@ test("the README's code runs on the README's cluster, and prints what its commen
   }
 });
 
-test("the README names every entry point", () => {
+test("the first steps name every entry point", () => {
   for (const subpath of Object.keys(JSON.parse(read("package.json")).exports)) {
     const name = `\`quorate${subpath.slice(1)}\``;
-    assert.ok(["./package.json", "./types/*.js"].includes(subpath) || read("README.md").includes(name), name);
+    assert.ok(["./package.json", "./types/*.js"].includes(subpath) || read("package/README.md").includes(name), name);
   }
 });
 
@@ -65,6 +66,8 @@ test("the package has the guides and the deployment files, and no link in them i
     const prose = read(page).replaceAll(/^```[^]*?^```|^<!--[^]*?-->|`[^`\n]*`/gm, "");
     for (const [, target] of prose.matchAll(/\]\((?!\w+:)([^)#\s]+)/g)) {
       const file = path.join(PACKAGE, path.dirname(page), target!);
+      // The pages for contributors also link to the source code, which only the repository has.
+      if (!PAGES.includes(page) && !file.endsWith(".md")) continue;
       assert.ok(file.startsWith(PACKAGE) && fs.existsSync(file), `${page} links to ${target}`);
     }
   }
@@ -72,7 +75,8 @@ test("the package has the guides and the deployment files, and no link in them i
 
 test("neither the package nor a dependency has an install script", () => {
   const { scripts, optionalDependencies } = JSON.parse(read("package.json"));
-  assert.equal(scripts, undefined);
+  // The manifest also has the scripts for a clone. Of those, only `prepare` can run by itself, and only for a Git address.
+  for (const name of ["preinstall", "install", "postinstall"]) assert.equal(scripts[name], undefined, name);
   const installedPackages = Object.entries<{ hasInstallScript?: true }>(
     JSON.parse(read("../.package-lock.json")).packages,
   );
@@ -155,7 +159,7 @@ test("the line that a stack trace names is readable, and the package says which 
 });
 
 test("the package has the build that the tests and the benchmarks run", () => {
-  const build = path.join(ROOT, "package/build");
+  const build = path.join(ROOT, "dist");
   const files = filesIn(build).filter((file) => file.endsWith(".js"));
   assert.ok(files.includes("quorate.js"));
   for (const file of files) assert.ok(read(`dist/${file}`) === read(path.join(build, file)), file);

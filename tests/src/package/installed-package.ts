@@ -23,6 +23,12 @@ export async function packInto(directory: string): Promise<string> {
   return path.join(directory, packed.stdout.trim());
 }
 
+/** Copies the tracked files into a directory. Unlike a clone, the copy also has the uncommitted changes. */
+export async function copyRepository(directory: string): Promise<void> {
+  const tracked = await run("git", ["-C", ROOT, "ls-files"]);
+  for (const file of tracked.stdout.trim().split("\n")) fs.cpSync(path.join(ROOT, file), path.join(directory, file));
+}
+
 export class InstalledPackage {
   readonly directory: string = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-package-"));
 

@@ -37,14 +37,14 @@ async function bundled(contents: string, options: BuildOptions = {}): Promise<st
  */
 function examplesIn(folders: readonly string[]): ReadonlyMap<string, string> {
   const texts = folders.flatMap((folder) => {
-    const directory = path.join(installed.directory, "node_modules/quorate/types", folder);
+    const directory = path.join(installed.directory, "node_modules/quorate/dist/types", folder);
     return fs
       .readdirSync(directory, { recursive: true, encoding: "utf8" })
       .filter((file) => file.endsWith(".ts"))
       .map((file) => fs.readFileSync(path.join(directory, file), "utf8"));
   });
   const found = texts.join("").matchAll(/@example((?:[^*]|\*(?!\/))*)\*\/\s*export declare \w+ (\w+)/g);
-  return new Map(Array.from(found, ([, code, name]) => [name!, code!.replaceAll(/^ \* ?/gm, "")]));
+  return new Map(Array.from(found, ([, code, name]) => [name!, code!.replaceAll(/^\t*\* ?/gm, "")]));
 }
 
 test("the guide has an example that runs for each library", async () => {
@@ -65,7 +65,7 @@ test("each class and function of the libraries has an @example that runs", async
     const all = Object.entries<object>(require(`quorate/${library}`));
     const header = `import { ${all.map(([name]) => name).join()} } from "quorate/${library}";`;
     const examples = examplesIn(
-      library === "lab" ? ["kernel", "lab"] : ["runtime/host", "libraries/serf", `protocols/${library}`, "package"],
+      library === "lab" ? ["protocols/kernel", "lab"] : ["runtime/host", "libraries", `protocols/${library}`],
     );
     return all
       .filter(([name, value]) => typeof value === "function" && !/Error$|^Malformed/.test(name))
