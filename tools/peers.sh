@@ -69,13 +69,12 @@ declare -A recipes=(
   [tools]="from_npm @arethetypeswrong/cli@0.18.6 jest@30.5.2 ts-jest@29 typescript@6 vite@8.4.6 vitest@5.1.2" # ts-jest cannot use TypeScript 7.
   [trivy]="from_conda trivy=0.70" # Reads the package's bill of materials.
   [verrou]="from_npm @verrou/core@0.5.2 knex@3 pg@8.23.1" # For bench/.
-  [windows]="windows_node_under_wine 22" # The newest build for Windows that we can install from conda-forge.
   [zookeeper]="zookeeper_from_debian_suite forky 4.1.2"
   [zookeeper-3.4]="from_debian_suite bullseye libzookeeper-java"
 )
 
 # These peers are installed only when named explicitly. The tests that need them do so.
-on_request=(debian-host etcd-load etcd-tests flink hashicorp-{raft,serf} kubernetes-tests nextjs spark trivy windows zookeeper-3.4)
+on_request=(debian-host etcd-load etcd-tests flink hashicorp-{raft,serf} kubernetes-tests nextjs spark trivy zookeeper-3.4)
 on_request+=({mariadb,mysql,postgres}-{oldest,newest} graphile-worker postgres-14 verrou)
 
 debian_packages=(
@@ -98,7 +97,7 @@ install_debian_packages() {
   echo "installing Debian's packages"
   [ "$EUID" = 0 ] || sudo=(sudo)
   "${sudo[@]}" apt-get update -qq
-  "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "$@" "${debian_packages[@]}" >/dev/null
+  "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "${debian_packages[@]}" >/dev/null
 }
 
 from_npm() { npm install --prefix . --no-package-lock --no-audit --no-fund --loglevel=error "$@"; }
@@ -271,15 +270,6 @@ zookeeper_from_debian_suite() {
   mv spark/{netty,slf4j-api,log4j,metrics-core,snappy-java,commons-io,commons-cli}-*.jar jars
   from_debian_suite "$1" libzookeeper-java
   rm -r spark
-}
-
-# Installs Debian's Wine on the system, and here Node's Windows build and a Wine prefix to run it in.
-windows_node_under_wine() {
-  debian_packages=(wine wine64)
-  install_debian_packages --no-install-recommends
-  from_conda --platform win-64 "nodejs=$1"
-  # Node refuses to start on Wine's default version of Windows. The override keeps Wine from downloading .NET and Gecko.
-  WINEPREFIX=$PWD/prefix WINEDEBUG=-all WINEDLLOVERRIDES=mscoree,mshtml= wine winecfg -v win10 9>&-
 }
 
 # Builds an earlier commit of this repository, for the rolling upgrade test.

@@ -5,7 +5,6 @@
 import { execFileSync } from "node:child_process";
 import path from "node:path";
 
-import { windowsNode } from "./wine.mjs";
 import { walk, workspaces } from "./workspaces.mjs";
 
 const FEW_SEEDS = { QUORATE_SEEDS: "2" };
@@ -29,12 +28,11 @@ const ZOOKEEPER_CLIENTS = ["zookeeper/zookeeper."];
  * Each row has these fields:
  *
  * - `command`: the command that runs the row.
- * - `kind`: selects the files `*.KIND.test.ts`, where `quick` stands for plain `*.test.ts`. `only` and `except` filter
+ * - `kind`: selects the files `*.KIND.test.ts`, where `quick` stands for plain `*.test.ts`. `only` filters
  *   them by parts of their paths. A row with `files` lists its files instead.
  * - `env`: environment variables. The caller's own variables take precedence.
  * - `flags`: flags for Node.
- * - `prepare`: runs before the row's first job. It may resolve to `{ env, launch }`: more variables, and a function
- *   that turns Node's arguments into another command line.
+ * - `prepare`: runs before the row's first job.
  * - `isOnlyFiltered`: the row runs only if the caller gives a filter.
  *
  * The rows `quick`, `long` and `clients` have no filters, so every test file runs in one of them. The other rows repeat
@@ -77,37 +75,6 @@ const ROWS = {
   paxos: onEngine("paxos", [...ETCD_CLIENTS, ...ZOOKEEPER_CLIENTS]),
   zab: onEngine("zab", ETCD_CLIENTS),
   raft: onEngine("raft", [...ZOOKEEPER_CLIENTS, "node-zookeeper."]),
-  // The quick tests that touch the operating system, on Node for Windows under Wine. Pure protocols and simulations are
-  // left out, because Wine is slow. Tests that cannot pass on Windows itself are marked in their own files (see
-  // tests/testkit/src/platform.ts), so `except` has only those that fail because of Wine.
-  windows: {
-    command: "peers",
-    kind: "quick",
-    only: [
-      "runtime/",
-      "apps/cli/",
-      "apps/server/",
-      "libraries/client/dist/",
-      "package/dist/",
-      "libraries/replica/",
-      "serf/dist/agent/",
-      "zookeeper/dist/compat/",
-    ],
-    except: [
-      "/simulation/",
-      "/simulate/",
-      "apps/cli/dist/lab/",
-      // These need the native code of lmdb, which does not work under Wine, and of the bundler, which is installed for
-      // Linux.
-      "values/lmdb-file.",
-      "portable/browser.",
-      // Wine cannot create junctions.
-      "storage/dist/log-directory.",
-      "members/former-logs.",
-    ],
-    env: FEW_SEEDS,
-    prepare: windowsNode,
-  },
 };
 
 /**
@@ -178,13 +145,13 @@ function secondsOf({ name }, times) {
   return times[name.replace(/^short:/, "long:")] ?? USUAL_SECONDS;
 }
 
-function filesOf(rowName, { files, kind, only = [], except = [] }) {
+function filesOf(rowName, { files, kind, only = [] }) {
   if (files !== undefined) return files;
   const all = testFiles().filter((file) => (/\.(long|clients)\.test\./.exec(file)?.[1] ?? "quick") === kind);
   // Fail if a filter matches nothing, so that a renamed file cannot silently drop out of its row.
-  const stale = [...only, ...except].find((part) => !all.some((file) => file.includes(part)));
+  const stale = only.find((part) => !all.some((file) => file.includes(part)));
   if (stale !== undefined) throw new Error(`no test file matches ${stale} in the row ${rowName}`);
-  return all.filter((file) => matches(file, only) && !except.some((part) => file.includes(part)));
+  return all.filter((file) => matches(file, only));
 }
 
 let listed;

@@ -22,8 +22,7 @@ const GRACE_MS = 2000;
 /** Runs all jobs, whatever fails, and resolves to `{ name, hasPassed, seconds }` for each. */
 export async function runJobs(jobs, settings) {
   const began = performance.now();
-  const setups = new Map();
-  for (const row of new Set(jobs.map((job) => job.row))) setups.set(row, await row.prepare?.());
+  for (const row of new Set(jobs.map((job) => job.row))) await row.prepare?.();
   const folder = mkdtempSync(path.join(tmpdir(), "quorate-tests-"));
   const results = [];
   console.log(`Running ${jobs.length} jobs, ${settings.atOnce} at a time, on Node ${process.versions.node} ...`);
@@ -31,12 +30,7 @@ export async function runJobs(jobs, settings) {
   process.setMaxListeners(0);
   const work = async (queue) => {
     for (const job of queue) {
-      const result = await runJob(
-        job,
-        setups.get(job.row) ?? {},
-        path.join(folder, `${jobs.indexOf(job)}.txt`),
-        settings,
-      );
+      const result = await runJob(job, path.join(folder, `${jobs.indexOf(job)}.txt`), settings);
       results.push(result);
       if (settings.isVerbose || !result.hasPassed) process.stdout.write(result.output);
       const count = `${results.length}/${jobs.length}`.padStart(7);
@@ -53,23 +47,17 @@ export async function runJobs(jobs, settings) {
 }
 
 /** Runs one job, and ends it with all its child processes after `timeoutMs`. */
-export async function runJob(
-  { name, row, files },
-  { env: prepared, launch },
-  outputFile,
-  { timeoutMs, isVerbose, nodeFlags },
-) {
+export async function runJob({ name, row, files }, outputFile, { timeoutMs, isVerbose, nodeFlags }) {
   // Source maps slow the loading of every module down, so only a run of selected files has them.
   const flags = ["--test-reporter=spec", ...(isVerbose ? ["--enable-source-maps"] : []), ...nodeFlags];
   const args = [...(row.flags ?? []), ...flags, ...(row.kind === "quick" ? ["tools/test-group.mjs"] : []), ...files];
-  const [program, ...rest] = launch?.(args) ?? [process.execPath, ...args];
-  const env = { ...row.env, ...process.env, ...prepared };
+  const env = { ...row.env, ...process.env };
   // Node parses these extra certificates at every start. Only the tests with peers need them, to install packages.
   if (row.command !== "peers") delete env.NODE_EXTRA_CA_CERTS;
   // The output goes to a file, because a pipe would stay open if a test left a process behind.
   const descriptor = openSync(outputFile, "a");
   const began = performance.now();
-  const child = spawn(program, rest, { env, stdio: ["ignore", descriptor, descriptor], detached: HAS_GROUPS });
+  const child = spawn(process.execPath, args, { env, stdio: ["ignore", descriptor, descriptor], detached: HAS_GROUPS });
   const { status, signal, isLate } = await ended(child, timeoutMs);
   const seconds = (performance.now() - began) / 1000;
   closeSync(descriptor);

@@ -7,7 +7,7 @@ import path from "node:path";
 import { test } from "node:test";
 
 interface Pool {
-  runJob(job: object, setup: object, outputFile: string, settings: object): Promise<{ readonly output: string }>;
+  runJob(job: object, outputFile: string, settings: object): Promise<{ readonly output: string }>;
 }
 
 const POOL = new URL("../../../tools/test-pool.mjs", import.meta.url).href;
@@ -38,7 +38,7 @@ test("a job that times out is killed with its children, and its report names the
   fs.writeFileSync(files[1]!, "");
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const job = { name: "job", row: { kind: "quick" }, files };
-  const result = pool.runJob(job, {}, path.join(folder, "output.txt"), { timeoutMs: TIMEOUT_MS, nodeFlags: [] });
+  const result = pool.runJob(job, path.join(folder, "output.txt"), { timeoutMs: TIMEOUT_MS, nodeFlags: [] });
   const [child] = (await once(server, "connection")) as [Socket];
   const hasChildEnded = once(child.resume(), "close");
   // The first tick sends SIGTERM, and the second one SIGKILL.
