@@ -124,3 +124,48 @@ test("long text is decoded completely, with characters of all lengths", () => {
     assert.equal(decode(text, encode(text, long)), long);
   }
 });
+
+test("text of every length near a limit of the codec has the host's encoding, and a prefix with its bytes", () => {
+  for (const length of [0, 1, 31, 32, 33, 63, 64, 65, 127, 128, 5460, 5461, 5462, 16_384, 16_385]) {
+    for (const value of ["a".repeat(length), "€".repeat(length), `${"a".repeat(length)}\u0080`]) {
+      const expected = new TextEncoder().encode(value);
+      assert.deepEqual(utf8(value), expected);
+      assert.deepEqual(encode(text, value), encode(bytes, expected));
+      assert.equal(decode(text, encode(text, value)), value);
+    }
+  }
+});
+
+test("the bytes of a text have a buffer of their own, which later calls leave alone", () => {
+  const first = utf8("ä");
+  utf8("ö");
+  assert.deepEqual(new Uint8Array(first.buffer), Uint8Array.of(0xc3, 0xa4));
+});
+
+test("a byte order mark is part of the text, and a lone surrogate becomes U+FFFD", () => {
+  for (const rest of ["", "a".repeat(100)]) {
+    assert.equal(decode(text, encode(text, `\ufeff${rest}`)), `\ufeff${rest}`);
+    assert.equal(decode(text, encode(text, `\udc00${rest}\ud800`)), `\ufffd${rest}\ufffd`);
+  }
+});
+
+test("invalid UTF-8 is malformed in short and in long text, and does not affect the next text", () => {
+  // A stray continuation, overlong forms, a surrogate, a code point above U+10FFFF, and a character that is cut off.
+  for (const invalid of ["80", "c080", "e08080", "f0808080", "eda080", "f4908080", "ff", "e282"]) {
+    for (const start of ["", "61".repeat(100)]) {
+      const input = encode(bytes, Uint8Array.fromHex(start + invalid));
+      assert.throws(() => decode(text, input), { name: "MalformedInput", message: "not UTF-8" });
+      assert.equal(decode(text, encode(text, "€")), "€");
+    }
+  }
+});
+
+test("text is read from shared and resizable buffers, which a browser's decoder refuses", (t) => {
+  const calls = t.mock.method(TextDecoder.prototype, "decode").mock;
+  for (const buffer of [new SharedArrayBuffer(8), new ArrayBuffer(8, { maxByteLength: 16 })]) {
+    const input = new Uint8Array(buffer, 2, 4);
+    input.set(encode(text, "€"));
+    assert.equal(decode(text, input), "€");
+    assert.notEqual((calls.calls.at(-1)!.arguments[0] as Uint8Array).buffer, buffer);
+  }
+});

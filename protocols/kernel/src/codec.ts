@@ -269,18 +269,15 @@ export const bytes: Codec<Uint8Array> = {
 export const text: Codec<string> = {
   write(writer, value) {
     const { length } = value;
-    if (length >= 0x80) return bytes.write(writer, utf8(value));
-    // Short ASCII text is copied in one pass.
-    writer.reserve(length + 1);
-    const output = writer.bytes;
-    let end = writer.length;
-    output[end++] = length;
-    for (let i = 0; i < length; i++) {
-      const unit = value.charCodeAt(i);
-      if (unit >= 0x80) return bytes.write(writer, utf8(value));
-      output[end++] = unit;
+    if (length <= SHORT_WRITE) {
+      writer.reserve(length + 1);
+      if (copyAscii(value, writer.bytes, writer.length + 1)) {
+        writer.bytes[writer.length] = length;
+        writer.length += length + 1;
+        return;
+      }
     }
-    writer.length = end;
+    bytes.write(writer, borrowedUtf8(value));
   },
   read(reader) {
     const length = uint.read(reader);
@@ -436,76 +433,73 @@ export function strict<T>(codec: Codec<T>, limits: { readonly items: number; rea
   };
 }
 
-/** Encodes text as UTF-8. `TextEncoder` is not used, since it belongs to the host, not to the language. */
+// All browsers and servers have these two classes, but the pure packages are compiled without any host's types.
+declare const TextEncoder: new () => {
+  encode(text: string): Uint8Array;
+  encodeInto(text: string, target: Uint8Array): { written: number };
+};
+declare const TextDecoder: new (label: string, options: object) => { decode(bytes: Uint8Array): string };
+
+// They are created on first use, so that this module also loads in Jest's `jsdom` environment, which hides them.
+let encoder: InstanceType<typeof TextEncoder> | undefined;
+let decoder: InstanceType<typeof TextDecoder> | undefined;
+
+/** Text is encoded into this buffer if it fits, because allocating an array costs more than the encoding. */
+const textBuffer = new Uint8Array(16 << 10);
+/** ASCII text up to these lengths is converted by a loop, which is faster for names than a call into the runtime. */
+const SHORT_WRITE = 64;
+const SHORT_READ = 32;
+
+/** Encodes text as UTF-8. Lone surrogates become U+FFFD. */
 export function utf8(value: string): Uint8Array {
-  // Most text is ASCII, which has one byte for each code unit and so needs no growing array.
-  const ascii = new Uint8Array(value.length);
-  for (let i = 0; i < value.length; i++) {
-    const unit = value.charCodeAt(i);
-    if (unit >= 0x80) return anyUtf8(value);
-    ascii[i] = unit;
+  if (value.length <= SHORT_WRITE) {
+    const ascii = new Uint8Array(value.length);
+    if (copyAscii(value, ascii, 0)) return ascii;
   }
-  return ascii;
+  return new Uint8Array(borrowedUtf8(value));
 }
 
-function anyUtf8(value: string): Uint8Array {
-  const encoded: number[] = [];
-  for (const character of value) {
-    const code = character.codePointAt(0)!;
-    const point = code >= 0xd800 && code < 0xe000 ? 0xfffd : code;
-    if (point < 0x80) encoded.push(point);
-    else if (point < 0x800) encoded.push(0xc0 | (point >> 6), 0x80 | (point & 0x3f));
-    else if (point < 0x1_0000) {
-      encoded.push(0xe0 | (point >> 12), 0x80 | ((point >> 6) & 0x3f), 0x80 | (point & 0x3f));
-    } else {
-      encoded.push(0xf0 | (point >> 18), 0x80 | ((point >> 12) & 0x3f));
-      encoded.push(0x80 | ((point >> 6) & 0x3f), 0x80 | (point & 0x3f));
-    }
+/** Copies `value` to `target` from index `at` on. Gives up and returns false if it is not ASCII. */
+function copyAscii(value: string, target: Uint8Array, at: number): boolean {
+  for (let i = 0; i < value.length; i++) {
+    const unit = value.charCodeAt(i);
+    if (unit >= 0x80) return false;
+    target[at + i] = unit;
   }
-  return Uint8Array.from(encoded);
+  return true;
+}
+
+/** Encodes text as UTF-8. The caller must copy the result, because the next call may overwrite it. */
+function borrowedUtf8(value: string): Uint8Array {
+  encoder ??= new TextEncoder();
+  // A UTF-16 code unit takes at most three bytes.
+  if (value.length * 3 > textBuffer.length) return encoder.encode(value);
+  return textBuffer.subarray(0, encoder.encodeInto(value, textBuffer).written);
 }
 
 /**
- * Maximum number of UTF-16 code units to convert to a string at once. Each unit is passed as an argument, and
- * JavaScript engines limit the number of arguments of a call.
+ * Reads `length` bytes of UTF-8. A byte order mark at the start is part of the text.
+ * @throws MalformedInput also for overlong forms and surrogates.
  */
-const UNITS = 1024;
-
-/** Reads `length` bytes of UTF-8. @throws MalformedInput also for overlong forms and surrogates. */
 export function readUtf8(reader: Reader, length: number): string {
-  if (length > reader.left) throw new MalformedInput("length beyond the end of the input");
-  const end = reader.offset + length;
-  let value = "";
-  while (reader.offset < end) {
-    // Convert the text in batches. A string that grows by single characters becomes a chain of objects, which is slow
-    // and large.
-    const units: number[] = [];
-    while (reader.offset < end && units.length < UNITS) {
-      const point = codePoint(reader, end);
-      // A code point above U+FFFF becomes a pair of surrogates.
-      if (point < 0x1_0000) units.push(point);
-      else units.push(0xd7c0 + (point >> 10), 0xdc00 + (point & 0x3ff));
+  if (length <= SHORT_READ && length <= reader.left) {
+    const { bytes: input, offset } = reader;
+    // oxlint-disable-next-line unicorn/no-new-array -- An array of the final length is faster than one that grows.
+    const units = new Array<number>(length);
+    let i = 0;
+    while (i < length && (units[i] = input[offset + i]!) < 0x80) i++;
+    if (i === length) {
+      reader.offset += length;
+      return String.fromCharCode(...units);
     }
-    value += String.fromCharCode(...units);
   }
-  return value;
-}
-
-/** Decodes one code point of UTF-8. Rejects overlong forms, surrogates and code points that extend beyond `end`. */
-function codePoint(reader: Reader, end: number): number {
-  const first = reader.byte();
-  if (first < 0x80) return first;
-  const length = first < 0xc2 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : first < 0xf5 ? 4 : 0;
-  if (length === 0 || reader.offset + length - 1 > end) throw new MalformedInput("not UTF-8");
-  let point = first & (0xff >> (length + 1));
-  for (let i = 1; i < length; i++) {
-    const byte = reader.byte();
-    if ((byte & 0xc0) !== 0x80) throw new MalformedInput("not UTF-8");
-    point = (point << 6) | (byte & 0x3f);
-  }
-  const overlong = (length === 3 && point < 0x800) || (length === 4 && point < 0x1_0000);
-  if (overlong || point > 0x10_ffff || (point >= 0xd800 && point < 0xe000)) {
+  const view = reader.take(length);
+  // Browsers refuse to decode a view of a resizable or a shared buffer. The latter has no `resizable` property.
+  const isPlain = (view.buffer as { resizable?: boolean }).resizable === false;
+  decoder ??= new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+  try {
+    return decoder.decode(isPlain ? view : view.slice());
+  } catch {
     throw new MalformedInput("not UTF-8");
   }
-  return point;
 }
