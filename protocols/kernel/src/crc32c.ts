@@ -1,6 +1,8 @@
 /**
  * CRC-32C (Castagnoli, polynomial 0x1EDC6F41 reflected): the checksum of records, checkpoints and
  * etcd's HashKV. Uses slicing-by-8: eight independent table look-ups for eight bytes.
+ *
+ * Servers use this code too, because Bun 1.5 and Deno 2.9 lack Node's `zlib.crc32c`.
  */
 
 const SLICES = 8;

@@ -10,6 +10,9 @@
  * A process in another container has no pid here, and systems without `/proc` provide no start time. For those cases,
  * each process also listens on a socket beside its flag. The lock works on one machine only, not on a network file
  * system.
+ *
+ * We do not use the system's file lock, which `node:sqlite` could take, because a member of an earlier release would
+ * not see it, and because a process loses that lock as soon as its own code reads the file, as in a copy of the folder.
  */
 
 import { isError } from "@quorate/kernel";
