@@ -162,10 +162,13 @@ test("invalid UTF-8 is malformed in short and in long text, and does not affect 
 
 test("text is read from shared and resizable buffers, which a browser's decoder refuses", (t) => {
   const calls = t.mock.method(TextDecoder.prototype, "decode").mock;
-  for (const buffer of [new SharedArrayBuffer(8), new ArrayBuffer(8, { maxByteLength: 16 })]) {
-    const input = new Uint8Array(buffer, 2, 4);
-    input.set(encode(text, "€"));
-    assert.equal(decode(text, input), "€");
-    assert.notEqual((calls.calls.at(-1)!.arguments[0] as Uint8Array).buffer, buffer);
+  for (const buffer of [new SharedArrayBuffer(99), new ArrayBuffer(99, { maxByteLength: 200 })]) {
+    for (const value of ["€", "€".repeat(30)]) {
+      const encoded = encode(text, value);
+      const input = new Uint8Array(buffer, 2, encoded.length);
+      input.set(encoded);
+      assert.equal(decode(text, input), value);
+      assert.notEqual((calls.calls.at(-1)!.arguments[0] as Uint8Array).buffer, buffer);
+    }
   }
 });

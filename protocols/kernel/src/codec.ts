@@ -444,7 +444,7 @@ declare const TextDecoder: new (label: string, options: object) => { decode(byte
 let encoder: InstanceType<typeof TextEncoder> | undefined;
 let decoder: InstanceType<typeof TextDecoder> | undefined;
 
-/** Text is encoded into this buffer if it fits, because allocating an array costs more than the encoding. */
+/** Text passes through this buffer if it fits, because allocating an array costs more than the conversion. */
 const textBuffer = new Uint8Array(16 << 10);
 /** ASCII text up to these lengths is converted by a loop, which is faster for names than a call into the runtime. */
 const SHORT_WRITE = 64;
@@ -482,23 +482,27 @@ function borrowedUtf8(value: string): Uint8Array {
  * @throws MalformedInput also for overlong forms and surrogates.
  */
 export function readUtf8(reader: Reader, length: number): string {
-  if (length <= SHORT_READ && length <= reader.left) {
-    const { bytes: input, offset } = reader;
-    // oxlint-disable-next-line unicorn/no-new-array -- An array of the final length is faster than one that grows.
-    const units = new Array<number>(length);
-    let i = 0;
-    while (i < length && (units[i] = input[offset + i]!) < 0x80) i++;
-    if (i === length) {
-      reader.offset += length;
-      return String.fromCharCode(...units);
-    }
+  if (length > SHORT_READ || length > reader.left) {
+    const view = reader.take(length);
+    // Browsers refuse to decode a view of a resizable or a shared buffer. The latter has no `resizable` property.
+    return decodeUtf8((view.buffer as { resizable?: boolean }).resizable === false ? view : view.slice());
   }
-  const view = reader.take(length);
-  // Browsers refuse to decode a view of a resizable or a shared buffer. The latter has no `resizable` property.
-  const isPlain = (view.buffer as { resizable?: boolean }).resizable === false;
+  // Short text is copied, because the first view of a small input makes V8 move that input out of its heap.
+  const { bytes: input, offset } = reader;
+  reader.offset += length;
+  // oxlint-disable-next-line unicorn/no-new-array -- An array of the final length is faster than one that grows.
+  const units = new Array<number>(length);
+  let bits = 0;
+  for (let i = 0; i < length; i++) bits |= units[i] = textBuffer[i] = input[offset + i]!;
+  if (bits >= 0x80) return decodeUtf8(textBuffer.subarray(0, length));
+  // A single character, such as a keystroke in a document, is faster without the spread.
+  return length === 1 ? String.fromCharCode(bits) : String.fromCharCode(...units);
+}
+
+function decodeUtf8(input: Uint8Array): string {
   decoder ??= new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
   try {
-    return decoder.decode(isPlain ? view : view.slice());
+    return decoder.decode(input);
   } catch {
     throw new MalformedInput("not UTF-8");
   }
