@@ -1,9 +1,10 @@
 /**
- * A rate limiter (a leaky bucket) for the work that each node can demand, such as the bytes that it is sent. A request
+ * A rate limiter (a token bucket) for the work that each node can demand, such as the bytes that it is sent. A request
  * of a few bytes can ask for megabytes, so without a limit one node could keep this one busy.
  */
 
 import { BoundedMap, type NodeId } from "@quorate/kernel";
+import { TokenBucket } from "@quorate/kernel/token-bucket";
 
 const NODES_MAX = 1_024;
 /** The size of a burst: a node that has been idle may demand the work of this many milliseconds at once. */
@@ -14,8 +15,8 @@ export const UNKNOWN_NODES: NodeId = "";
 
 export class RateLimiter {
   private readonly perSecond: number;
-  /** For each node, the time at which it may demand more. */
-  private readonly usedUntil: BoundedMap<NodeId, number> = new BoundedMap(NODES_MAX);
+  /** Each node's bucket. A token is the work that the rate allows in one millisecond. */
+  private readonly buckets: BoundedMap<NodeId, TokenBucket> = new BoundedMap(NODES_MAX);
 
   constructor(perSecond: number) {
     this.perSecond = perSecond;
@@ -23,12 +24,13 @@ export class RateLimiter {
 
   /** Returns how long a node must wait before it may demand more, or 0 if it may do so now. */
   waitMs(now: number, node: NodeId): number {
-    return Math.max(0, (this.usedUntil.get(node) ?? now) - now);
+    return Math.max(0, -(this.buckets.get(node)?.left(now) ?? 0));
   }
 
   /** Charges a node for work that is done. The amount may exceed what is left, so that no request is too large. */
   spend(now: number, node: NodeId, amount: number): void {
-    const from = Math.max(this.usedUntil.get(node) ?? -Infinity, now - BURST_MS);
-    this.usedUntil.set(node, from + (1000 * amount) / this.perSecond);
+    const bucket = this.buckets.get(node) ?? new TokenBucket(BURST_MS, 1);
+    bucket.spend(now, (1000 * amount) / this.perSecond);
+    this.buckets.set(node, bucket);
   }
 }

@@ -1,5 +1,7 @@
 /** The limits that the server imposes on the client of an HTTP/2 connection. */
 
+import { TokenBucket } from "@quorate/kernel/token-bucket";
+
 import { ConnectionError, Http2Code } from "./protocol.ts";
 
 /** Limits of a connection; all sizes in bytes, all times in milliseconds. */
@@ -68,38 +70,40 @@ export const defaultLimits: Http2Limits = {
   controlBurst: 1_000,
 };
 
-/** A token bucket that holds `burst` tokens, and refills a tenth of them per second. */
-class TokenBucket {
-  private readonly burst: number;
-  private left: number;
-  private at: number = performance.now();
+/**
+ * Allows `burst` frames, and a tenth as many more in each second. It draws the further ones from a token bucket, all at
+ * once when it has run out, so that most frames are counted without reading the clock.
+ */
+class Allowance {
+  private readonly bucket: TokenBucket;
+  private left = 0;
 
   constructor(burst: number) {
-    this.burst = burst;
-    this.left = burst;
+    this.bucket = new TokenBucket(burst, burst / 10_000);
+    this.draw();
   }
 
-  /** Takes a token. Returns false if there is none. */
+  /** Counts a frame. Returns false if it is one too many. */
   take(): boolean {
-    if (this.left < 1) {
-      const now = performance.now();
-      this.left = Math.min(this.burst, ((now - this.at) * this.burst) / 10_000);
-      this.at = now;
-      if (this.left < 1) return false;
-    }
-    this.left--;
-    return true;
+    if (this.left < 1) this.draw();
+    return this.left-- >= 1;
+  }
+
+  private draw(): void {
+    const now = performance.now();
+    this.left = this.bucket.left(now);
+    this.bucket.spend(now, this.left);
   }
 }
 
 /** Limits frames that cause useless work (RFC 9113 §10.5). */
 export class FloodLimits {
-  private readonly resets: TokenBucket;
-  private readonly controls: TokenBucket;
+  private readonly resets: Allowance;
+  private readonly controls: Allowance;
 
   constructor(limits: Http2Limits) {
-    this.resets = new TokenBucket(limits.resetBurst);
-    this.controls = new TokenBucket(limits.controlBurst);
+    this.resets = new Allowance(limits.resetBurst);
+    this.controls = new Allowance(limits.controlBurst);
   }
 
   /** Counts a stream that the peer has reset, or that was reset because of the peer's error. */

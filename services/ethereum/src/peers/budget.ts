@@ -4,6 +4,8 @@
  * clients take turns so that a busy one cannot starve the others.
  */
 
+import { TokenBucket } from "@quorate/kernel/token-bucket";
+
 export interface BudgetLimits {
   /** The fraction of the time that the work may take in the long run. */
   readonly share: number;
@@ -23,8 +25,7 @@ export class Budget {
   private readonly limits: BudgetLimits;
   private readonly now: () => number;
   /** The work that may still be done. It is negative after a step that cost more than was left. */
-  private creditMs = BURST_MS;
-  private refilledMs: number;
+  private readonly credit: TokenBucket;
   /** The waiting steps of each client. The first client has the next turn. */
   private readonly waiting = new Map<string, Set<Step>>();
   /** The work that has been charged in the current turn. */
@@ -36,7 +37,7 @@ export class Budget {
   constructor(limits: BudgetLimits, now: () => number = () => performance.now()) {
     this.limits = limits;
     this.now = now;
-    this.refilledMs = now();
+    this.credit = new TokenBucket(BURST_MS, limits.share);
   }
 
   /** Calls `step` until it returns false, as fast as the budget allows. The time that it takes is charged. */
@@ -55,8 +56,7 @@ export class Budget {
 
   /** Charges work that a step's own time does not include. */
   charge(ms: number): void {
-    this.refill();
-    this.creditMs -= ms;
+    this.credit.spend(this.now(), ms);
     this.turnMs += ms;
   }
 
@@ -68,11 +68,10 @@ export class Budget {
   private work(): void {
     this.timer = undefined;
     this.isRunning = true;
-    this.refill();
-    while (this.waiting.size > 0 && this.creditMs > 0) this.takeStep();
+    while (this.waiting.size > 0 && this.credit.left(this.now()) > 0) this.takeStep();
     this.isRunning = false;
     if (this.waiting.size === 0) return;
-    this.timer = setTimeout(() => this.work(), 1 - this.creditMs / this.limits.share).unref();
+    this.timer = setTimeout(() => this.work(), 1 - this.credit.left(this.now()) / this.limits.share).unref();
   }
 
   private takeStep(): void {
@@ -86,11 +85,5 @@ export class Budget {
     this.turnMs = 0;
     this.waiting.delete(client);
     if (steps.size > 0) this.waiting.set(client, steps);
-  }
-
-  private refill(): void {
-    const nowMs = this.now();
-    this.creditMs = Math.min(BURST_MS, this.creditMs + (nowMs - this.refilledMs) * this.limits.share);
-    this.refilledMs = nowMs;
   }
 }

@@ -7,7 +7,6 @@ import { type Operation, operation, read } from "../client/requests.ts";
 import { Permission } from "../state/acl.ts";
 import { Code } from "../state/errors.ts";
 import { check, create, multi, remove, setAcl, setData, TestClient } from "../state/requests.fixture.ts";
-import { ConnectionThrottle } from "./connection-throttle.ts";
 import { CLOSE, Read } from "./opcodes.ts";
 import { Reaper } from "./reaper.ts";
 import { ConnectionClosed, RawClient, serve } from "./server.fixture.ts";
@@ -88,9 +87,6 @@ test("with maxNeverUsedIntervalMs, a container that never had a child is deleted
 });
 
 test("with connection_throttle_tokens, handshakes beyond the rate are dropped", async (t) => {
-  const throttle = new ConnectionThrottle({ tokens: 2, perMs: 0.5 });
-  const admitted = [0, 0, 1, 2, 99, 99, 99].map((now) => Number(throttle.admits(now)));
-  assert.deepEqual(admitted, [1, 1, 0, 1, 1, 1, 0]);
   const { port } = await serve(t, { connectionRate: { tokens: 1, perMs: 0 } });
   await RawClient.connect(t, port);
   await assert.rejects(RawClient.connect(t, port), ConnectionClosed);

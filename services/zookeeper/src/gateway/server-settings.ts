@@ -13,7 +13,6 @@ import { defaultsOf, reasonOf, ServerError } from "@quorate/service/settings";
 import { parseJaasUsers } from "../compat/jaas.ts";
 import { settings as table, type ZooKeeperSettings } from "../settings.ts";
 import { Code } from "../state/errors.ts";
-import type { ConnectionRate } from "./connection-throttle.ts";
 import type { GatewaySettings } from "./gateway.ts";
 import type { PeerLink } from "./observer-traffic.ts";
 import type { Configuration, LogCounts } from "./view.ts";
@@ -27,8 +26,8 @@ export interface ServerSettings extends GatewaySettings {
   readonly warnings: PeerWarnings | undefined;
   /** Limits of each client port. */
   readonly limits: Partial<PortLimits>;
-  /** Limit on the rate of new connections, or undefined for none. */
-  readonly connectionRate: ConnectionRate | undefined;
+  /** Limit on new connections: `tokens` may arrive at once, and then `perMs` each millisecond. Undefined for none. */
+  readonly connectionRate: { readonly tokens: number; readonly perMs: number } | undefined;
   /** Maximum number of requests of one connection that wait for the log. */
   readonly maxPending: number;
   /**

@@ -6,6 +6,7 @@
 import { TLSSocket } from "node:tls";
 
 import { OneAtATime } from "@quorate/kernel";
+import { TokenBucket } from "@quorate/kernel/token-bucket";
 import {
   type Address,
   budgetBytes,
@@ -23,7 +24,6 @@ import type { StateSize } from "@quorate/service";
 import { exportTree, importTree } from "../migration/transfer.ts";
 import type { FullRecord } from "../state/data-tree.ts";
 import type { ZooKeeperStore } from "../state/store.ts";
-import { ConnectionThrottle } from "./connection-throttle.ts";
 import { connectionIdentities, type LoginRules } from "./credentials.ts";
 import { diskUse } from "./disk-use.ts";
 import { Elections } from "./elections.ts";
@@ -55,7 +55,11 @@ export class ZooKeeperServer {
    * is needed because one change can cause any number of events, and they may have to wait behind a large reply.
    */
   private readonly unsentEvents = new SharedBudget(budgetBytes(256 << 20));
-  private readonly throttle: ConnectionThrottle | undefined;
+  /**
+   * Limits the rate of handshakes (`connection_throttle_tokens`). It protects the ensemble when thousands of clients
+   * reconnect at once, because each handshake is a write to the log.
+   */
+  private readonly throttle: TokenBucket | undefined;
   private readonly imports = new OneAtATime();
 
   constructor(group: TreeGroup, store: ZooKeeperStore, settings: ServerSettings) {
@@ -64,7 +68,8 @@ export class ZooKeeperServer {
     this.gateway = new Gateway(group, store, this.settings);
     this.tree = this.gateway.tree;
     this.znodes = new ZnodeSource(this.tree, settings);
-    this.throttle = settings.connectionRate && new ConnectionThrottle(settings.connectionRate);
+    const rate = settings.connectionRate;
+    this.throttle = rate && new TokenBucket(rate.tokens, rate.perMs);
     this.elections = new Elections(group);
     this.observers = new ObserverTraffic(this.settings.links);
   }
@@ -219,7 +224,7 @@ export class ZooKeeperServer {
         if (trace.isOn && !isFirst) trace.request(client.session, packet.bytes);
         if (!isFirst) return client.request(packet.bytes, done);
         if (!settings.isMember()) return connection.destroy();
-        if (this.throttle?.admits(settings.clock.now()) === false) return connection.destroy();
+        if (this.throttle?.take(settings.clock.now()) === false) return connection.destroy();
         isFirst = false;
         client.connect(packet.bytes, done);
       },
