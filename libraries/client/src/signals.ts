@@ -3,6 +3,7 @@
 import { setMaxListeners } from "node:events";
 
 import { type CallOptions, detached, type Limit, limited, LONGEST_TIMER_MS } from "@quorate/calls";
+import { limitWait } from "@quorate/net/wait";
 
 /**
  * Like `limited`, but any number of requests may listen to the limit at once, as when all keys of a prefix are read.
@@ -46,11 +47,8 @@ export function anyOf(...sources: readonly (AbortSignal | undefined)[]): {
 
 /** Waits for the promise, but rejects with the signal's reason as soon as the signal aborts. */
 export function orAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const stop = (): void => reject(signal.reason as Error);
-    if (signal.aborted) stop();
-    signal.addEventListener("abort", stop, { once: true });
-    void promise.then(resolve, reject).then(() => signal.removeEventListener("abort", stop));
+  return limitWait(promise, { signal }, () => {
+    throw signal.reason;
   });
 }
 

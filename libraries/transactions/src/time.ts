@@ -1,6 +1,7 @@
 /** The timeout error, and helpers that limit the wait for a promise. */
 
-import { type CallOptions, type CallOutcome, QuorateError, startTimer, waitFor } from "@quorate/calls";
+import { type CallOptions, type CallOutcome, QuorateError, waitFor } from "@quorate/calls";
+import { limitWait } from "@quorate/net/wait";
 
 export class TimeLimit extends QuorateError {
   override readonly name = "TimeLimit";
@@ -12,10 +13,8 @@ export class TimeLimit extends QuorateError {
 
 /** @throws TimeLimit if the promise is not settled at `deadlineMs`, by `performance.now` */
 export function within<T>(deadlineMs: number, promise: Promise<T>): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const timer = startTimer(deadlineMs - performance.now(), () => reject(new TimeLimit()));
-    const stop = () => clearTimeout(timer);
-    promise.then(resolve, reject).then(stop, stop);
+  return limitWait(promise, { ms: deadlineMs - performance.now() }, () => {
+    throw new TimeLimit();
   });
 }
 

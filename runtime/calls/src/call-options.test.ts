@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
 import { test } from "node:test";
 
-import { atMost, type CallOptions, checkCall, closeTimeout, startTimer, waitFor } from "./call-options.ts";
+import { atMost, startTimer } from "@quorate/net/wait";
+
+import { type CallOptions, checkCall, closeTimeout, waitFor } from "./call-options.ts";
 import { pause } from "./time.ts";
 
 const NEVER = new Promise<never>(() => {});

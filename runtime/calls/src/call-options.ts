@@ -4,9 +4,9 @@
  */
 
 import { checkOptionNames, type OptionNames, shownValue } from "@quorate/kernel";
+import { limitWait } from "@quorate/net/wait";
 
 import { type CallOutcome, QuorateError } from "./errors.ts";
-import type { Timers } from "./time.ts";
 
 /** The options of every call that waits. */
 export interface CallOptions {
@@ -29,9 +29,6 @@ export interface CloseOptions {
 
 export const CALL_OPTIONS: OptionNames<CallOptions> = { signal: true, timeoutMs: true };
 const CLOSE_OPTIONS: OptionNames<CloseOptions> = { timeoutMs: true };
-
-/** The longest delay that `setTimeout` supports, about 25 days. It treats a longer one as no delay at all. */
-export const LONGEST_TIMER_MS: number = 2 ** 31 - 1;
 
 /**
  * Checks a call's options, and whether its signal has already aborted. Call it before the call has any effect.
@@ -86,44 +83,8 @@ export function waitFor<T>(
   outcome: CallOutcome = "never",
 ): Promise<T> {
   if (signal === undefined && timeoutMs === Infinity) return promise;
-  return new Promise((resolve, reject) => {
-    const detach = (): void => {
-      clearTimeout(timer);
-      signal?.removeEventListener("abort", onAbort);
-    };
-    const fail = (error: unknown): void => {
-      detach();
-      reject(error);
-    };
-    const onAbort = (): void => fail(cancelled(signal!, outcome));
-    const timer = startTimer(timeoutMs, () => {
-      fail(new QuorateError("unavailable", `${what} within ${timeoutMs} ms`, outcome));
-    });
-    signal?.addEventListener("abort", onAbort);
-    if (signal?.aborted === true) onAbort();
-    void promise.then(resolve, fail).then(detach);
+  return limitWait(promise, { ms: timeoutMs, signal }, () => {
+    if (signal?.aborted === true) throw cancelled(signal, outcome);
+    throw new QuorateError("unavailable", `${what} within ${timeoutMs} ms`, outcome);
   });
-}
-
-/** Waits for a promise for at most `ms`, as `close` does. Resolves to whether the promise was fulfilled in time. */
-export async function atMost(ms: number, promise: Promise<unknown>, timers?: Timers): Promise<boolean> {
-  let timer: ReturnType<typeof startTimer>;
-  const timeout = new Promise<boolean>((resolve) => (timer = startTimer(ms, () => resolve(false), timers)));
-  try {
-    return await Promise.race([promise.then(() => true), timeout]);
-  } finally {
-    (timers?.clearTimeout ?? clearTimeout)(timer);
-  }
-}
-
-/**
- * Like `setTimeout`, but a delay that is too long for a timer, such as `Infinity`, never ends. A deadline that has
- * passed gives a negative delay, which counts as 0, because newer versions of Node print a warning for it.
- */
-export function startTimer(
-  ms: number,
-  callback: () => void,
-  timers?: Timers,
-): ReturnType<typeof setTimeout> | undefined {
-  return ms > LONGEST_TIMER_MS ? undefined : (timers?.setTimeout ?? setTimeout)(callback, Math.max(0, ms));
 }

@@ -1,5 +1,5 @@
+export { atMost, LONGEST_TIMER_MS, startTimer, type Timers } from "@quorate/net/wait";
 export {
-  atMost,
   CALL_OPTIONS,
   type CallOptions,
   cancelled,
@@ -7,8 +7,6 @@ export {
   checkTimeout,
   type CloseOptions,
   closeTimeout,
-  LONGEST_TIMER_MS,
-  startTimer,
   waitFor,
 } from "./call-options.ts";
 export { detached, inCallerContext, KEPT_STORAGE, notify, withDetached } from "./callbacks.ts";
@@ -16,6 +14,6 @@ export { Connections, type Route } from "./connections.ts";
 export { type CallOutcome, closed, hasCode, helpAt, QuorateError, type QuorateErrorCode } from "./errors.ts";
 export { Failover, NodeFailure, type RunOptions } from "./failover.ts";
 export { attemptMs, LEAVE_MS, Limit, limited, requestMs } from "./limit.ts";
-export { Backoff, pause, type PauseOptions, type Timers } from "./time.ts";
+export { Backoff, pause, type PauseOptions } from "./time.ts";
 export type { ClientTls } from "./tls.ts";
 export { type Attributes, isTracing, markFailed, type Span, traced } from "./tracing.ts";

@@ -6,10 +6,11 @@
  * that others share, or keep the client from ever noticing that its node hangs.
  */
 
-import { atMost, CALL_OPTIONS, type CallOptions, cancelled, checkCall, startTimer } from "./call-options.ts";
+import { atMost, startTimer, type Timers } from "@quorate/net/wait";
+
+import { CALL_OPTIONS, type CallOptions, cancelled, checkCall } from "./call-options.ts";
 import { type CallOutcome, closed, hasCode, QuorateError } from "./errors.ts";
 import { NodeFailure } from "./failover.ts";
-import type { Timers } from "./time.ts";
 
 export interface LimitOptions {
   /** Another signal that ends the call, such as the client's own. The call rejects with its reason. */

@@ -1,10 +1,6 @@
 /** An abortable sleep, and exponential backoff between retries. */
 
-/**
- * Timers to use in place of the real ones, to which the package's build binds `setTimeout`. With `globalThis`, a test
- * can fake them.
- */
-export type Timers = Pick<typeof globalThis, "setTimeout" | "clearTimeout">;
+import type { Timers } from "@quorate/net/wait";
 
 export interface PauseOptions {
   /** Ends the pause early, without an error. */

@@ -22,6 +22,7 @@ import dns from "node:dns";
 import { isIP, type LookupFunction } from "node:net";
 
 import { type Address, formatAddress, socketPath } from "./address.ts";
+import { atMost } from "./wait.ts";
 
 /** Returns all IP addresses of a name, or rejects. */
 export type LookUp = (name: string) => Promise<readonly string[]>;
@@ -228,14 +229,4 @@ function remember<T>(entries: Map<string, T>, key: string, create: () => T): T {
   entries.set(key, entry);
   if (entries.size > MAX_ENTRIES) entries.delete(entries.keys().next().value!);
   return entry;
-}
-
-function atMost(ms: number, work: Promise<void>): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(resolve, ms);
-    void work.finally(() => {
-      clearTimeout(timer);
-      resolve();
-    });
-  });
 }

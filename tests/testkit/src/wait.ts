@@ -2,6 +2,8 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 
+import { limitWait } from "@quorate/net/wait";
+
 /**
  * The default deadline, long enough for a machine with two busy cores. Within this limit, no test depends on how long a
  * step takes.
@@ -55,14 +57,8 @@ export async function until<T>(
 }
 
 /** Waits for a promise, and throws an error that names `what` if it has not settled by the deadline. */
-export async function within<T>(what: string, promise: Promise<T>, deadlineMs: number = DEADLINE_MS): Promise<T> {
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`not within ${deadlineMs} ms: ${what}`)), deadlineMs);
+export function within<T>(what: string, promise: Promise<T>, deadlineMs: number = DEADLINE_MS): Promise<T> {
+  return limitWait(promise, { ms: deadlineMs }, () => {
+    throw new Error(`not within ${deadlineMs} ms: ${what}`);
   });
-  try {
-    return await Promise.race([promise, late]);
-  } finally {
-    clearTimeout(timer);
-  }
 }

@@ -13,6 +13,7 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import type { ReplicaResponse, StateMachine } from "@quorate/consensus";
 import { type Group, Node } from "@quorate/host";
+import { atMost } from "@quorate/net/wait";
 
 import type { Clock } from "../clock.ts";
 import { type ControlledGroup, controlled } from "./controlled-group.ts";
@@ -82,15 +83,11 @@ export function gatewayConformance<Result, Machine extends StateMachine<Result>>
 ): readonly GatewayCase[] {
   return cases<Result>().map(([title, play]) => ({
     title,
-    run: () => withSetup(subject, (setup) => inTime(play(setup), deadlineMs)),
+    run: () =>
+      withSetup(subject, async (setup) => {
+        assert.ok(await atMost(deadlineMs, play(setup)), `a call had no outcome within ${deadlineMs} ms`);
+      }),
   }));
-}
-
-async function inTime(work: Promise<void>, limitMs: number): Promise<void> {
-  const timer = new AbortController();
-  const late = delay(limitMs, "late", { signal: timer.signal }).catch(() => "aborted");
-  const first = await Promise.race([work, late]).finally(() => timer.abort());
-  assert.notEqual(first, "late", `a call had no outcome within ${limitMs} ms`);
 }
 
 type Play<Result> = (setup: Setup<Result>) => Promise<void>;
