@@ -3,12 +3,14 @@
 import assert from "node:assert/strict";
 import { beforeEach, test, type TestContext } from "node:test";
 
+import type { Outcome } from "@quorate/commit";
 import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
 import { until } from "@quorate/testkit/wait";
 import pg from "pg";
 
 import type { DistributedTransaction, TransactionsOptions } from "../client/index.ts";
 import { PooledClient, query } from "../enlist/pools.fixture.ts";
+import { DatabaseBranch } from "./database-branch.ts";
 import { addresses, administer, SERVERS, urlOf } from "./databases.fixture.ts";
 import { withPassword } from "./participant.ts";
 
@@ -46,8 +48,7 @@ function adding(...names: readonly string[]): (tx: DistributedTransaction) => Pr
 
 /** Returns a function that resolves once it was called `count` times. */
 function barrier(count: number): () => Promise<void> {
-  let open: () => void;
-  const opened = new Promise<void>((resolve) => (open = resolve));
+  const { promise: opened, resolve: open } = Promise.withResolvers<void>();
   return () => {
     if (--count === 0) open();
     return opened;
@@ -173,7 +174,18 @@ for (const reader of ["a", "m"]) {
 }
 
 test("the changes of a run that has resolved are visible at once", async (t) => {
-  const id = await openClient(t).run((tx) => adding("a", "m")(tx).then(() => tx.id));
+  // A commit that the run did not wait for would usually still be faster than our read. So this test also counts the
+  // commits that the databases have confirmed by the time the run resolves. The deciding database needs no such commit.
+  const { settle } = DatabaseBranch.prototype;
+  let confirmed = 0;
+  t.mock.method(DatabaseBranch.prototype, "settle", async function (this: DatabaseBranch, outcome: Outcome) {
+    await settle.call(this, outcome);
+    if (outcome === "committed") confirmed++;
+  });
+  const client = openClient(t, { participants: withLast("b") });
+  const id = await client.run((tx) => adding(...NAMES)(tx).then(() => tx.id));
+  assert.equal(confirmed, 2);
+  assert.deepEqual(await amounts(...NAMES), [1, 1, 1]);
   await openClient(t).visible(id);
 });
 
