@@ -4,9 +4,10 @@
  */
 
 import type { Limit } from "@quorate/calls";
+import type { Mode } from "@quorate/kernel/lock-queue";
 
 import type { Entry, Keys } from "./keys.ts";
-import type { LockStatus, Mode, Place } from "./queue.ts";
+import type { LockStatus, Place } from "./queue.ts";
 import type { OutageLog } from "./outage-log.ts";
 
 /** The result of reading a key or a prefix. */

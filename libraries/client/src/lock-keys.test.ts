@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { entriesPrefix, labelOf, lockNameOf } from "./lock-keys.ts";
+import { labelOf } from "@quorate/kernel/lock-queue";
+
+import { entriesPrefix, lockNameOf } from "./lock-keys.ts";
 import type { LockRequest } from "./backend.ts";
 
 // During a deployment, two releases of the client run side by side. With different keys, both would get the same lock.

@@ -8,13 +8,7 @@
  * The backends store the entries. This file has what they all have in common.
  */
 
-/** The part of a request that decides when its entry holds the lock. */
-export interface Mode {
-  /** The entry holds the lock while fewer than this many entries stand before it. It is 1, except for a semaphore. */
-  readonly permits: number;
-  /** Whether the entry waits only for entries that are not shared. */
-  readonly isShared: boolean;
-}
+import { holdersIn, type Mode } from "@quorate/kernel/lock-queue";
 
 /** An entry of any client, as a backend reads it from its servers. */
 export interface QueueEntry extends Mode {
@@ -42,25 +36,10 @@ export interface LockStatus {
   readonly waiting: number;
 }
 
-/** Returns the entries that hold the lock. `queue` must begin with the oldest entry. */
-export function holdersIn<Entry extends Mode>(queue: Iterable<Entry>): Entry[] {
-  const holders: Entry[] = [];
-  let [before, exclusiveBefore] = [0, 0];
-  for (const entry of queue) {
-    if ((entry.isShared ? exclusiveBefore : before) < entry.permits) holders.push(entry);
-    before++;
-    if (!entry.isShared) exclusiveBefore++;
-  }
-  return holders;
-}
-
 /** Returns the status of each lock that has entries, sorted by name. */
 export function statusOf(entries: readonly QueueEntry[]): readonly LockStatus[] {
-  const queues = new Map<string, QueueEntry[]>();
-  for (const entry of entries.toSorted((a, b) => a.token - b.token)) {
-    if (!queues.has(entry.name)) queues.set(entry.name, []);
-    queues.get(entry.name)!.push(entry);
-  }
+  const oldestFirst = entries.toSorted((a, b) => a.token - b.token);
+  const queues = Map.groupBy(oldestFirst, ({ name }) => name);
   return [...queues.keys()].toSorted().map((name) => {
     const queue = queues.get(name)!;
     const { isShared, permits } = queue[0]!;

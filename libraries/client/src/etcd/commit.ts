@@ -2,9 +2,9 @@
 
 import type { Limit } from "@quorate/calls";
 import { binaryOf, prefixEnd } from "@quorate/etcd/wire";
+import { RESERVED } from "@quorate/kernel/lock-queue";
 
 import { bytesOfValue } from "../keys.ts";
-import { RESERVED } from "../lock-keys.ts";
 import type { Commit, Committed, KeyChange } from "../backend.ts";
 import type { Endpoints } from "./endpoints.ts";
 import { rangeOf } from "./messages.ts";

@@ -2,9 +2,10 @@
 
 import type { Limit } from "@quorate/calls";
 import { binaryOf, type KeyValueMessage } from "@quorate/etcd/wire";
+import { readLabel } from "@quorate/kernel/lock-queue";
 
 import { type Keys, textOf } from "../keys.ts";
-import { entriesPrefix, lockNameOf, readLabel } from "../lock-keys.ts";
+import { entriesPrefix, lockNameOf } from "../lock-keys.ts";
 import { type LockStatus, type QueueEntry, statusOf } from "../queue.ts";
 import type { Endpoints } from "./endpoints.ts";
 import { rangeOf } from "./messages.ts";

@@ -20,9 +20,9 @@ import {
   type WatchRequest,
   type WatchResponse,
 } from "@quorate/etcd/wire";
+import { holdersIn, type Mode, readLabel } from "@quorate/kernel/lock-queue";
 
-import { readLabel } from "../lock-keys.ts";
-import { holdersIn, type Mode, type Place } from "../queue.ts";
+import type { Place } from "../queue.ts";
 import type { Endpoints, OpenStream } from "./endpoints.ts";
 import type { KeyRange } from "./messages.ts";
 import { RANGE } from "./range.ts";

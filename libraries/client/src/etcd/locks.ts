@@ -14,8 +14,9 @@
 
 import { atMost, detached, hasCode, pause, QuorateError } from "@quorate/calls";
 import { type Binary, binaryOf, METHODS, prefixEnd } from "@quorate/etcd/wire";
+import { labelOf, SHARED } from "@quorate/kernel/lock-queue";
 
-import { entriesPrefix, labelOf, SHARED } from "../lock-keys.ts";
+import { entriesPrefix } from "../lock-keys.ts";
 import { Place, RELEASE_MS, WATCH_AFTER_MS } from "../queue.ts";
 import type { LockRequest, OnFailure } from "../backend.ts";
 import { lostLock } from "../validity.ts";

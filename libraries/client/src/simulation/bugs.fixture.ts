@@ -65,7 +65,7 @@ export const BUGS: readonly PastBug[] = [
   },
   {
     sentence: "a semaphore admits one holder too many",
-    edit: ["queue.js", "< entry.permits", "<= entry.permits"],
+    edit: ["../../../protocols/kernel/dist/lock-queue.js", "< entry.permits", "<= entry.permits"],
     recipe: "semaphore",
     symptom: /has a new holder|another holder began/,
   },

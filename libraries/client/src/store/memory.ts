@@ -4,8 +4,8 @@
  */
 
 import { closed, detached } from "@quorate/calls";
+import { holdersIn } from "@quorate/kernel/lock-queue";
 
-import { holdersIn } from "../queue.ts";
 import type { ClusterMember, Committed } from "../backend.ts";
 import {
   type AnswerOf,

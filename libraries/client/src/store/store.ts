@@ -8,10 +8,10 @@
  */
 
 import { QuorateError } from "@quorate/calls";
+import type { Mode } from "@quorate/kernel/lock-queue";
 import type { QueryOptions } from "@quorate/postgres/database";
 
 import type { Keys } from "../keys.ts";
-import type { Mode } from "../queue.ts";
 import type { ClusterMember, Committed } from "../backend.ts";
 
 /** Bytes in hexadecimal. Such texts sort as their bytes do, and need no quoting in any encoding of a database. */

@@ -8,6 +8,7 @@
  */
 
 import { QuorateError } from "@quorate/calls";
+import { RESERVED } from "@quorate/kernel/lock-queue";
 import {
   check,
   childOf,
@@ -29,7 +30,6 @@ import {
 
 import { Conflicts } from "../conflicts.ts";
 import { bytesOfValue } from "../keys.ts";
-import { RESERVED } from "../lock-keys.ts";
 import type { Commit, Committed, Condition, KeyChange } from "../backend.ts";
 import type { Caller } from "./session.ts";
 import { expectOk, isMissing, keyOf, pathOf, readNodes, readOne, refusal, type TreeNode } from "./tree.ts";

@@ -7,6 +7,7 @@
 import { randomUUID } from "node:crypto";
 
 import { atMost, detached, hasCode, pause, QuorateError } from "@quorate/calls";
+import { holdersIn, labelOf, readLabel } from "@quorate/kernel/lock-queue";
 import {
   check,
   childOf,
@@ -30,8 +31,8 @@ import {
 } from "@quorate/zookeeper/client";
 
 import { type Keys, textOf } from "../keys.ts";
-import { entriesPrefix, labelOf, lockNameOf, queueKey, readLabel } from "../lock-keys.ts";
-import { holdersIn, type LockStatus, Place, type QueueEntry, RELEASE_MS, statusOf, WATCH_AFTER_MS } from "../queue.ts";
+import { entriesPrefix, lockNameOf, queueKey } from "../lock-keys.ts";
+import { type LockStatus, Place, type QueueEntry, RELEASE_MS, statusOf, WATCH_AFTER_MS } from "../queue.ts";
 import type { LockRequest, OnFailure } from "../backend.ts";
 import { lostLock } from "../validity.ts";
 import { makeDirectory, nextSequence } from "./changes.ts";

@@ -6,10 +6,10 @@
  */
 
 import { detached, hasCode } from "@quorate/calls";
+import { holdersIn, type Mode, readLabel } from "@quorate/kernel/lock-queue";
 import { childOf, read, readChildren, type Reply } from "@quorate/zookeeper/client";
 
-import { readLabel } from "../lock-keys.ts";
-import { holdersIn, type Mode, type Place } from "../queue.ts";
+import type { Place } from "../queue.ts";
 import type { OnFailure } from "../backend.ts";
 import type { EnsembleSession } from "./session.ts";
 import { isMissing } from "./tree.ts";

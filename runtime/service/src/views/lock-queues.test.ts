@@ -6,7 +6,7 @@ import { LockQueues } from "./lock-queues.ts";
 
 /**
  * Builds the queue of one lock from entries such as `r2`. The number is the entry's position, and the letter `r` marks
- * a reader that shares the lock.
+ * a reader that shares the lock. The letter `s` marks the entry of a semaphore with two permits.
  */
 function queued(...entries: readonly string[]): LockQueues {
   const locks = new LockQueues();
@@ -15,8 +15,8 @@ function queued(...entries: readonly string[]): LockQueues {
 }
 
 function lockOf(locks: LockQueues) {
-  const isShared = (entry: string): boolean => entry.startsWith("r");
-  return locks.describe("job", isShared, (name) => ({ name, owner: "" }));
+  const modeOf = (entry: string) => ({ isShared: entry.startsWith("r"), permits: entry.startsWith("s") ? 2 : 1 });
+  return locks.describe("job", modeOf, (name) => ({ name, owner: "" }));
 }
 
 function described(locks: LockQueues): string {
@@ -52,6 +52,12 @@ test("shared entries hold a lock together, up to the first exclusive one", () =>
   assert.equal(described(queued("r1", "r2", "w3", "r4")), "shared, r1 r2, w3 r4");
   assert.equal(described(queued("r1", "r2")), "shared, r1 r2, ");
   assert.equal(described(queued("w1", "r2")), "exclusive, w1, r2");
+});
+
+test("each entry holds the lock by its own number of permits, as it does for the client", () => {
+  assert.equal(described(queued("s1", "s2", "s3")), "shared, s1 s2, s3");
+  assert.equal(described(queued("s1", "w2")), "shared, s1, w2");
+  assert.equal(described(queued("w1", "s2", "s3")), "exclusive, w1 s2, s3");
 });
 
 test("of a long queue, only the first participants are described", () => {

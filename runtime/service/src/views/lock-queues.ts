@@ -1,10 +1,11 @@
 /**
- * Tracks the locks that clients implement on top of a key-value store. Each client adds an entry to a lock's queue, and
- * the oldest entry holds the lock. If that entry is a shared (read) lock, the shared entries directly behind it hold
- * the lock too. An entry of our client's semaphore names its number of permits, and that many entries hold it.
+ * Tracks the locks that clients implement on top of a key-value store. Each client adds an entry to a lock's queue.
+ * Which entries hold the lock is decided by `holdersIn`, the rule that our client follows too.
  *
  * The state machines report these entries as they come and go, so listing the locks needs no search.
  */
+
+import { holdersIn, type Mode } from "@quorate/kernel/lock-queue";
 
 import { LISTED_PARTICIPANTS } from "./lock-page.ts";
 import type { Lock, Participant } from "./responses.ts";
@@ -15,8 +16,6 @@ interface Queue {
   /** The highest sequence number in `entries`, as long as that map is sorted. Infinity if it needs sorting. */
   last: number;
 }
-
-const PERMITS = /(?:^|\/)permits-(\d+)-[^/]*$/;
 
 export class LockQueues {
   private readonly queues: Map<string, Queue> = new Map();
@@ -43,23 +42,21 @@ export class LockQueues {
   }
 
   /** Describes a lock from {@link names}, with its oldest participants. */
-  describe(name: string, isShared: (entry: string) => boolean, participantOf: (entry: string) => Participant): Lock {
+  describe(name: string, modeOf: (entry: string) => Mode, participantOf: (entry: string) => Participant): Lock {
     const queue = this.queues.get(name)!;
     if (queue.last === Infinity) {
       const sorted = [...queue.entries].toSorted((a, b) => a[1] - b[1]);
       queue.entries = new Map(sorted);
       queue.last = sorted.at(-1)![1];
     }
-    const first: string[] = [];
-    for (const entry of queue.entries.keys()) if (first.push(entry) === LISTED_PARTICIPANTS) break;
-    const exclusive = first.findIndex((entry) => !isShared(entry));
-    const permits = Number(PERMITS.exec(first[0]!)?.[1] ?? 1);
-    const held = exclusive < 0 ? first.length : Math.max(permits, exclusive);
+    const oldest = queue.entries.keys().take(LISTED_PARTICIPANTS);
+    const first = Array.from(oldest, (entry) => ({ ...modeOf(entry), entry }));
+    const holders = holdersIn(first);
     return {
       name,
-      mode: exclusive === 0 && permits === 1 ? "exclusive" : "shared",
-      holders: first.slice(0, held).map(participantOf),
-      waiters: first.slice(held).map(participantOf),
+      mode: first[0]!.isShared || first[0]!.permits !== 1 ? "shared" : "exclusive",
+      holders: holders.map(({ entry }) => participantOf(entry)),
+      waiters: first.filter((each) => !holders.includes(each)).map(({ entry }) => participantOf(entry)),
       more: queue.entries.size - first.length,
     };
   }

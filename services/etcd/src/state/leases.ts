@@ -8,6 +8,7 @@
  * got a response to a keep-alive.
  */
 
+import { LOCKS } from "@quorate/kernel/lock-queue";
 import { LockQueues } from "@quorate/service";
 
 import { type Binary } from "../wire/binary.ts";
@@ -108,7 +109,7 @@ export class LeaseTable {
 function lockOf(lease: string, key: Binary): Binary | undefined {
   const slash = key.lastIndexOf("/");
   const isOfEtcd = slash >= 0 && key.length === slash + 1 + lease.length && key.endsWith(lease);
-  return isOfEtcd || key.startsWith("__quorate/locks/") ? key.slice(0, slash) : undefined;
+  return isOfEtcd || key.startsWith(LOCKS) ? key.slice(0, slash) : undefined;
 }
 
 /** Orders binary strings by their bytes. */

@@ -3,6 +3,7 @@
  * address, its certificate, and `Authorization: digest USER:PASSWORD` or `sasl USER:PASSWORD`. It needs no session.
  */
 
+import { readLabel } from "@quorate/kernel/lock-queue";
 import {
   isRefused,
   lockPage,
@@ -39,8 +40,8 @@ type Reader = Pick<Watcher, "identities">;
  * of them.
  */
 const SORTED = 1000;
-/** Matches the names of shared-lock nodes from our client, Curator, kazoo and ZooKeeper's recipe. */
-const SHARED = /^shared-|(?:__READ__|__rlock__|read-)\d{10}$/;
+/** Matches the names of shared-lock nodes from Curator, kazoo and ZooKeeper's recipe. */
+const FOREIGN_SHARED = /(?:__READ__|__rlock__|read-)\d{10}$/;
 const CHANGES: Partial<Record<EventType, Change["type"]>> = {
   [EventType.created]: "created",
   [EventType.dataChanged]: "changed",
@@ -163,12 +164,13 @@ export class ZnodeSource implements StoreSource<Reader> {
   locks(reader: Reader, query: LockQuery): LockListing {
     const { locks } = this.tree;
     const isVisible = withAncestors((path) => !isRefused(this.find(reader, path)));
+    const modeOf = (name: string) => (FOREIGN_SHARED.test(name) ? { permits: 1, isShared: true } : readLabel(name));
     return lockPage(locks.names(), query, isVisible, (path) => {
       const participantOf = (name: string) => {
         const { value, owner = name } = this.entryAt(reader, childOf(path, name));
         return { name: value?.text ?? "", owner };
       };
-      return locks.describe(path, (name) => SHARED.test(name), participantOf);
+      return locks.describe(path, modeOf, participantOf);
     });
   }
 

@@ -3,6 +3,7 @@
  * keys the store has.
  */
 
+import { readLabel } from "@quorate/kernel/lock-queue";
 import { lockPage, type LockQuery, NAME_LENGTH, PAGE, previewOf } from "@quorate/service";
 import type { Change, Changes, Details, Entry, Listing, LockListing, Preview } from "@quorate/service/view-responses";
 
@@ -23,7 +24,6 @@ const FOLD_ABOVE_KEYS = 10;
  * One poll for changes examines at most this many changes of the store, including changes to keys that are not watched.
  */
 const CHANGES_PER_POLL = 50_000;
-const SHARED = /\/shared-[^/]*$/;
 
 export class VisibleKeys {
   private readonly view: View;
@@ -120,7 +120,7 @@ export class VisibleKeys {
     };
     const isVisible = (name: Binary): boolean => this.mayRead(`${name}/`, prefixEnd(`${name}/`));
     return lockPage(locks.names(), query, isVisible, (name) => {
-      const lock = locks.describe(name, (key) => SHARED.test(key), participantOf);
+      const lock = locks.describe(name, readLabel, participantOf);
       return { ...lock, name: textOf(name) };
     });
   }
