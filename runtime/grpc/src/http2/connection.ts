@@ -14,7 +14,7 @@ import { HpackDecoder } from "./hpack-decoder.ts";
 import { FrameReader, type FrameSink } from "./frame-reader.ts";
 import { HeaderFragments } from "./header-fragments.ts";
 import { PingPolicy, IdlePolicy } from "./keepalive.ts";
-import { type Http2Limits, FloodLimits } from "./limits.ts";
+import { type Http2Limits, FloodLimit } from "./limits.ts";
 import { OpenStreams } from "./open-streams.ts";
 import { Outbound, type OutboundHost } from "./outbound.ts";
 import {
@@ -78,7 +78,10 @@ export class Http2Connection implements FrameSink, StreamOwner {
   /** A header block that continues in CONTINUATION frames. */
   private readonly fragments: HeaderFragments;
   private readonly window: ReceiveWindow;
-  private readonly floodLimits: FloodLimits;
+  /** Counts the streams that the peer has reset, or that were reset because of the peer's error. */
+  private readonly resetLimit: FloodLimit;
+  /** Counts the frames without content. */
+  private readonly controlLimit: FloodLimit;
   private readonly pings: PingPolicy;
   /** Streams that the server has reset recently: frames for them may still arrive. */
   private readonly recentResets: number[] = [];
@@ -102,7 +105,8 @@ export class Http2Connection implements FrameSink, StreamOwner {
     this.reader = new FrameReader(this, host.limits.maxFrameBytes);
     this.hpack = new HpackDecoder(headerTableBytes, host.limits.headerListBytes);
     this.streams = new OpenStreams(host.limits.maxConcurrentStreams, host.streamHeap);
-    this.floodLimits = new FloodLimits(host.limits);
+    this.resetLimit = new FloodLimit("resets", host.limits.resetBurst);
+    this.controlLimit = new FloodLimit("control frames", host.limits.controlBurst);
     this.pings = new PingPolicy(host.limits);
     this.idlePolicy = new IdlePolicy(host.limits);
     this.fragments = new HeaderFragments(host.limits.headerListBytes);
@@ -213,7 +217,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
       case frameType.pushPromise:
         throw protocolError("a client cannot push");
       default:
-        return this.floodLimits.spendControl();
+        return this.controlLimit.spend();
     }
   }
 
@@ -232,7 +236,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
     const ends = (flags & flag.endStream) !== 0;
     const stream = this.streams.get(id);
     if (stream === undefined || stream.remoteClosed) return this.refuseData(id, stream);
-    if (from === to && !ends) this.floodLimits.spendControl();
+    if (from === to && !ends) this.controlLimit.spend();
     stream.receiveWindow -= size;
     if (stream.receiveWindow < 0) return this.resetByFault(stream, Http2Code.flowControlError);
     if (stream.expectedBytes >= 0) {
@@ -256,9 +260,9 @@ export class Http2Connection implements FrameSink, StreamOwner {
       throw protocolError("DATA on an idle stream");
     }
     if (stream !== undefined) return this.resetByFault(stream, Http2Code.streamClosed);
-    this.floodLimits.spendControl();
+    this.controlLimit.spend();
     if (this.recentResets.includes(id)) return;
-    this.floodLimits.spendReset();
+    this.resetLimit.spend();
     this.outbound.number(frameType.rstStream, id, Http2Code.streamClosed);
   }
 
@@ -302,7 +306,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
     if (id > this.lastId) return this.onRequest(id, headers, ends);
     const stream = this.streams.get(id);
     if (stream === undefined) {
-      if (this.recentResets.includes(id)) return this.floodLimits.spendControl();
+      if (this.recentResets.includes(id)) return this.controlLimit.spend();
       throw new ConnectionError(Http2Code.streamClosed, "HEADERS on a closed stream");
     }
     if (stream.remoteClosed) return this.resetByFault(stream, Http2Code.streamClosed);
@@ -363,7 +367,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
     }
     // A client may cancel any number of calls. But a rapid-reset attack opens streams and resets them at once. So count
     // a reset against the flood limit only if it arrived in the same chunk of input as the stream's headers.
-    if (id > this.earlierId) this.floodLimits.spendReset();
+    if (id > this.earlierId) this.resetLimit.spend();
     const stream = this.streams.get(id);
     if (stream === undefined) return;
     stream.remoteClosed = true;
@@ -380,7 +384,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
     }
     if (size % 6 !== 0) throw sizeError("SETTINGS");
     this.hasSettings = true;
-    this.floodLimits.spendControl();
+    this.controlLimit.spend();
     const widenBy = applySettings(this.outbound, chunk, start, end);
     this.outbound.frame(frameType.settings, flag.ack, 0, nothing);
     if (widenBy === 0) return;
@@ -411,7 +415,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
 
   private onPriority(id: number, chunk: Buffer, start: number, end: number): void {
     if (id === 0) throw protocolError("PRIORITY on stream 0");
-    this.floodLimits.spendControl();
+    this.controlLimit.spend();
     if (end - start !== 5) this.refuse(id, Http2Code.frameSizeError, true);
     else if ((chunk.readUInt32BE(start) & 0x7fffffff) === id) {
       this.refuse(id, Http2Code.protocolError, true);
@@ -420,7 +424,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
 
   /** Resets a stream, open or not, because of an error of the peer. */
   private refuse(id: number, code: number, remoteClosed: boolean): void {
-    this.floodLimits.spendReset();
+    this.resetLimit.spend();
     if (this.streams.get(id) !== undefined) return this.resetIfOpen(id, code);
     this.outbound.number(frameType.rstStream, id, code);
     if (remoteClosed) return;
@@ -433,7 +437,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
   }
 
   private resetByFault(stream: Http2Stream, code: number): void {
-    this.floodLimits.spendReset();
+    this.resetLimit.spend();
     stream.reset(code);
     stream.onReset(code);
   }

@@ -71,22 +71,25 @@ export const defaultLimits: Http2Limits = {
 };
 
 /**
- * Allows `burst` frames, and a tenth as many more in each second. It draws the further ones from a token bucket, all at
- * once when it has run out, so that most frames are counted without reading the clock.
+ * Limits one kind of frame that causes useless work (RFC 9113 §10.5). It allows `burst` frames, and a tenth as many
+ * more in each second. It draws those from a token bucket, all at once when it has run out, so that most frames are
+ * counted without reading the clock.
  */
-class Allowance {
+export class FloodLimit {
+  private readonly what: string;
   private readonly bucket: TokenBucket;
   private left = 0;
 
-  constructor(burst: number) {
+  constructor(what: string, burst: number) {
+    this.what = what;
     this.bucket = new TokenBucket(burst, burst / 10_000);
     this.draw();
   }
 
-  /** Counts a frame. Returns false if it is one too many. */
-  take(): boolean {
+  /** Counts a frame. Throws a ConnectionError if it is one too many. */
+  spend(): void {
     if (this.left < 1) this.draw();
-    return this.left-- >= 1;
+    if (this.left-- < 1) throw new ConnectionError(Http2Code.enhanceYourCalm, `too many ${this.what}`);
   }
 
   private draw(): void {
@@ -94,29 +97,4 @@ class Allowance {
     this.left = this.bucket.left(now);
     this.bucket.spend(now, this.left);
   }
-}
-
-/** Limits frames that cause useless work (RFC 9113 §10.5). */
-export class FloodLimits {
-  private readonly resets: Allowance;
-  private readonly controls: Allowance;
-
-  constructor(limits: Http2Limits) {
-    this.resets = new Allowance(limits.resetBurst);
-    this.controls = new Allowance(limits.controlBurst);
-  }
-
-  /** Counts a stream that the peer has reset, or that was reset because of the peer's error. */
-  spendReset(): void {
-    if (!this.resets.take()) throw tooMany("resets");
-  }
-
-  /** Counts a frame without content. */
-  spendControl(): void {
-    if (!this.controls.take()) throw tooMany("control frames");
-  }
-}
-
-function tooMany(what: string): ConnectionError {
-  return new ConnectionError(Http2Code.enhanceYourCalm, `too many ${what}`);
 }
