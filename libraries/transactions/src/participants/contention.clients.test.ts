@@ -176,6 +176,7 @@ for (const reader of ["a", "m"]) {
 test("the changes of a run that has resolved are visible at once", async (t) => {
   // A commit that the run did not wait for would usually still be faster than our read. So this test also counts the
   // commits that the databases have confirmed by the time the run resolves. The deciding database needs no such commit.
+  // oxlint-disable-next-line typescript/unbound-method -- It is called with its branch below.
   const { settle } = DatabaseBranch.prototype;
   let confirmed = 0;
   t.mock.method(DatabaseBranch.prototype, "settle", async function (this: DatabaseBranch, outcome: Outcome) {
