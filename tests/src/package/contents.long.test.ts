@@ -75,7 +75,8 @@ test("the package has the guides and the deployment files, and no link in them i
 
 test("neither the package nor a dependency has an install script", () => {
   const { scripts, optionalDependencies } = JSON.parse(read("package.json"));
-  // The manifest also has the scripts for a clone. Of those, only `prepare` can run by itself, and only for a Git address.
+  // The manifest also has the scripts for a clone. Of those, only `prepare` can run by itself, and only for a Git
+  // address.
   for (const name of ["preinstall", "install", "postinstall"]) assert.equal(scripts[name], undefined, name);
   const installedPackages = Object.entries<{ hasInstallScript?: true }>(
     JSON.parse(read("../.package-lock.json")).packages,
