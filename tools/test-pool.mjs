@@ -2,7 +2,7 @@
  * Runs test jobs (see test-jobs.mjs) in a pool of processes, and reports their results.
  *
  * We start the test files ourselves instead of through `node --test`, because the jobs of one run differ in their
- * environment and even in their Node, and because the shards need each job's duration.
+ * environment, and because the shards need each job's duration.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";

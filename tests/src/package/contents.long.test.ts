@@ -25,7 +25,7 @@ function filesIn(directory: string): readonly string[] {
   return fs.readdirSync(directory, { recursive: true, encoding: "utf8" });
 }
 
-test("the README's code runs on the README's cluster, and prints what its comments say", async (t) => {
+test("the code of the first steps runs on their cluster, and prints what its comments say", async (t) => {
   const command = exampleOf("Start a cluster", "package/README.md").trim();
   const up = installed.start(`${command} --port-base 0 --json`);
   t.after(() => up.interrupt());

@@ -28,9 +28,7 @@ test("the README's evidence agrees with the pages that it cites", () => {
   }
 });
 
-test("both READMEs have the same description, cron job and stable parts", () => {
-  for (const passage of [/Quorate is a .*? ZooKeeper\./, /await q\.every[^`]*/, /A _stable_ part.*? are stable\./]) {
-    const [text] = passage.exec(read("README.md"))!;
-    assert.ok(read("package/README.md").includes(text), text);
-  }
+test("the README and the first steps have the same cron job", () => {
+  const [text] = /await q\.every[^`]*/.exec(read("README.md"))!;
+  assert.ok(read("package/README.md").includes(text), text);
 });
