@@ -123,14 +123,12 @@ export function isArray(value: Json): value is readonly Json[] {
   return Array.isArray(value);
 }
 
-const LONE_SURROGATE = /[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[\udc00-\udfff]/g;
-
 /**
  * Replaces unpaired surrogates by U+FFFD. They cannot be encoded, so this keeps the local value equal to what other
  * replicas decode.
  */
 export function wellFormed(value: string): string {
-  return checked("string", value).replaceAll(LONE_SURROGATE, "\ufffd");
+  return checked("string", value).toWellFormed();
 }
 
 /** @throws TypeError unless an actor's name can be saved and loaded again. */

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 
 import * as fc from "fast-check";
@@ -14,11 +15,14 @@ import {
   MalformedInput,
   oneOf,
   option,
+  Reader,
+  readUtf8,
   struct,
   text,
   uint,
   union,
   utf8,
+  Writer,
 } from "./codec.ts";
 
 type Shape =
@@ -171,4 +175,32 @@ test("text is read from shared and resizable buffers, which a browser's decoder 
       assert.notEqual((calls.calls.at(-1)!.arguments[0] as Uint8Array).buffer, buffer);
     }
   }
+});
+
+test("a decoder that fails by itself is replaced, and the text is not called malformed", (t) => {
+  const input = encode(text, "€");
+  const { mock } = t.mock.method(TextDecoder.prototype, "decode");
+  mock.mockImplementationOnce(() => {
+    throw new RangeError("Bad value");
+  });
+  assert.throws(() => decode(text, input), RangeError);
+  assert.equal(decode(text, input), "€");
+  assert.notEqual(mock.calls[0]!.this, mock.calls[1]!.this);
+});
+
+test("short text fits wherever the writer's buffer ends, and is malformed if it is cut off", () => {
+  for (let length = 0; length <= 64; length++) {
+    const value = "a".repeat(length);
+    const writer = new Writer();
+    writer.bytes = new Uint8Array(length);
+    text.write(writer, value);
+    assert.equal(decode(text, writer.bytes.subarray(0, writer.length)), value);
+    assert.throws(() => readUtf8(new Reader(utf8(value)), length + 1), MalformedInput);
+  }
+});
+
+test("the codecs load where TextEncoder and TextDecoder are hidden", () => {
+  const hide = "delete globalThis.TextEncoder; delete globalThis.TextDecoder;";
+  const program = `${hide} await import("${import.meta.resolve("./codec.js")}");`;
+  assert.equal(spawnSync(process.execPath, ["--input-type=module", "--eval", program]).status, 0);
 });

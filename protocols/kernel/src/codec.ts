@@ -440,7 +440,7 @@ declare const TextEncoder: new () => {
 };
 declare const TextDecoder: new (label: string, options: object) => { decode(bytes: Uint8Array): string };
 
-// They are created on first use, so that this module also loads in Jest's `jsdom` environment, which hides them.
+// They are created on first use, so that the modules for browsers load in Jest's `jsdom` environment, which hides them.
 let encoder: InstanceType<typeof TextEncoder> | undefined;
 let decoder: InstanceType<typeof TextDecoder> | undefined;
 
@@ -503,7 +503,10 @@ function decodeUtf8(input: Uint8Array): string {
   decoder ??= new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
   try {
     return decoder.decode(input);
-  } catch {
-    throw new MalformedInput("not UTF-8");
+  } catch (error) {
+    // Invalid bytes cause a TypeError. Safari 18 throws a RangeError once a decoder has read 2 GiB, and a new one
+    // works.
+    decoder = undefined;
+    throw (error as Error).name === "TypeError" ? new MalformedInput("not UTF-8") : error;
   }
 }

@@ -7,7 +7,7 @@ import { type TestContext, test } from "node:test";
 import { pino } from "pino";
 
 import { Keyring } from "../wire/keyring.ts";
-import { AgentError, encodeBase64, parseKey, readKeyring, readTags, writeKeyring, writeTags } from "./files.ts";
+import { AgentError, parseKey, readKeyring, readTags, writeKeyring, writeTags } from "./files.ts";
 import { performKeyRequest } from "./keys.ts";
 
 function place(t: TestContext, name: string): string {
@@ -20,8 +20,8 @@ const key = (byte: number): Uint8Array => new Uint8Array(16).fill(byte);
 const logger = pino({ level: "silent" });
 
 test("keys are base64 of 16, 24 or 32 bytes", () => {
-  assert.deepEqual(parseKey(encodeBase64(key(1))), key(1));
-  for (const wrong of ["", "AAAA", "not base64!", "AAAAAAAAAAAAAAAAAAAAAA", encodeBase64(new Uint8Array(33))]) {
+  assert.deepEqual(parseKey(key(1).toBase64()), key(1));
+  for (const wrong of ["", "AAAA", "not base64!", "AAAAAAAAAAAAAAAAAAAAAA", new Uint8Array(33).toBase64()]) {
     assert.throws(() => parseKey(wrong), AgentError, wrong);
   }
 });
@@ -29,10 +29,10 @@ test("keys are base64 of 16, 24 or 32 bytes", () => {
 test("a keyring file is a JSON array with the primary key first, readable by its owner only", (t) => {
   const file = place(t, "keyring");
   writeKeyring(file, new Keyring([key(1), key(2)]));
-  assert.deepEqual(JSON.parse(fs.readFileSync(file, "utf8")), [encodeBase64(key(1)), encodeBase64(key(2))]);
+  assert.deepEqual(JSON.parse(fs.readFileSync(file, "utf8")), [key(1).toBase64(), key(2).toBase64()]);
   if (process.platform !== "win32") assert.equal(fs.statSync(file).mode & 0o777, 0o600);
   assert.deepEqual(readKeyring(file).list(), [key(1), key(2)]);
-  fs.writeFileSync(file, `${encodeBase64(key(3))}\n`);
+  fs.writeFileSync(file, `${key(3).toBase64()}\n`);
   assert.deepEqual(readKeyring(file).list(), [key(3)], "a file may contain a single key");
   for (const wrong of ["{}", "[1]", "[]", '["SECRET"]', "[SECRET", "SECRET"]) {
     fs.writeFileSync(file, wrong);
@@ -61,8 +61,8 @@ test("a key operation changes the keyring and its file, and answers with Serf's 
   assert.deepEqual(perform("list"), {
     result: true,
     message: "",
-    keys: [encodeBase64(key(2)), encodeBase64(key(1))],
-    primaryKey: encodeBase64(key(2)),
+    keys: [key(2).toBase64(), key(1).toBase64()],
+    primaryKey: key(2).toBase64(),
   });
   assert.match(perform("remove").message, /Removing the primary key is not allowed/);
   assert.match(perform("use", key(9)).message, /not in the keyring/);

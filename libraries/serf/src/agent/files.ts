@@ -37,10 +37,6 @@ export function decodeBase64(text: string): Uint8Array | undefined {
   return bytes.toBase64() === text ? bytes : undefined;
 }
 
-export function encodeBase64(bytes: Uint8Array): string {
-  return bytes.toBase64();
-}
-
 /**
  * Reads keys in base64, the primary key first: a JSON array as in Serf, or a single key.
  * @throws AgentError
@@ -66,7 +62,15 @@ export function readKeyring(path: string): Keyring {
  * @throws the system's error.
  */
 export function writeKeyring(path: string, keyring: Keyring): void {
-  replaceFile(path, JSON.stringify(keyring.list().map(encodeBase64), undefined, 2), SECRET_MODE);
+  replaceFile(
+    path,
+    JSON.stringify(
+      keyring.list().map((key) => key.toBase64()),
+      undefined,
+      2,
+    ),
+    SECRET_MODE,
+  );
 }
 
 /** Reads a JSON object of strings. Returns undefined if there is no file. @throws AgentError */

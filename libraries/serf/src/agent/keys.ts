@@ -5,7 +5,7 @@ import type { KeyAnswer, KeyOperation } from "@quorate/gossip";
 import type { Logger } from "@quorate/net/logging";
 
 import { type Keyring, KeyringError } from "../wire/keyring.ts";
-import { encodeBase64, writeKeyring } from "./files.ts";
+import { writeKeyring } from "./files.ts";
 
 /** Maximum number of keys in an answer, which must fit into a query response. */
 const LISTED_KEYS = 16;
@@ -36,11 +36,11 @@ export function performKeyRequest(
 }
 
 function listed(keyring: Keyring): KeyAnswer {
-  const all = keyring.list().map(encodeBase64);
+  const all = keyring.list().map((key) => key.toBase64());
   const keys = all.slice(0, LISTED_KEYS);
   const message =
     keys.length < all.length ? `truncated key list response, showing first ${keys.length} of ${all.length} keys` : "";
-  return { result: true, message, keys, primaryKey: encodeBase64(keyring.primary) };
+  return { result: true, message, keys, primaryKey: keyring.primary.toBase64() };
 }
 
 function failed(message: string): KeyAnswer {

@@ -8,17 +8,7 @@ import { type Reader, type Writer } from "@quorate/kernel";
 import { copyOfBytes, copyValue, takeAny, type Value, writeAny } from "../wire/any.ts";
 import { Branch } from "./branch.ts";
 import { DocumentError } from "./errors.ts";
-import {
-  halves,
-  takeBytes,
-  takeCount,
-  takeText,
-  takeUint,
-  wellFormed,
-  writeBytes,
-  writeText,
-  writeUint,
-} from "../wire/wire.ts";
+import { halves, takeBytes, takeCount, takeText, takeUint, writeBytes, writeText, writeUint } from "../wire/wire.ts";
 import { DELETED, UNCOUNTED, type Mark } from "./items.ts";
 
 /**
@@ -48,7 +38,7 @@ export class Subdocument {
 
   /** @throws DocumentError `unsupported-value`. */
   constructor(guid: string, options: Value = {}) {
-    this.guid = wellFormed(guid);
+    this.guid = guid.toWellFormed();
     this.options = copyValue(options);
   }
 }

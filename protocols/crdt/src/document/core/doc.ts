@@ -24,7 +24,6 @@ import { Pending } from "./pending.ts";
 import { Store } from "./store.ts";
 import type { ClientLog } from "./client-log.ts";
 import { decodeClocks, mergeUpdates } from "../wire/updates.ts";
-import { wellFormed } from "../wire/wire.ts";
 
 export interface DocOptions {
   /**
@@ -192,7 +191,7 @@ export class Doc {
    * @throws DocumentError `wrong-type` if it was opened as another kind before.
    */
   root<V extends object>(name: string, View: ViewClass<V>): V {
-    const branch = this.columns.root(wellFormed(name));
+    const branch = this.columns.root(name.toWellFormed());
     if (branch.kind === UNOPENED) branch.kind = View.kind;
     return viewOf(this, branch, View);
   }

@@ -7,7 +7,6 @@ import { NONE } from "../core/items.ts";
 import { ANY } from "../core/content.ts";
 import { outputOf } from "../core/events.ts";
 import { compose, erase, integrate } from "../core/integrate.ts";
-import { wellFormed } from "../wire/wire.ts";
 import { copyOfInput, type Input, isSingle, placeOne } from "./draft.ts";
 import { change, type Output, type SharedType } from "./view.ts";
 
@@ -20,7 +19,7 @@ export function setKey(view: SharedType, key: string, input: Input): void {
   change(view, () => {
     const { doc } = view;
     const { store } = doc;
-    const list = store.keyed(view.branch, wellFormed(key));
+    const list = store.keyed(view.branch, key.toWellFormed());
     const left = list.last;
     if (isSingle(value)) {
       placeOne(doc, list, value, left, NONE);
@@ -33,14 +32,14 @@ export function setKey(view: SharedType, key: string, input: Input): void {
 
 export function removeKey(view: SharedType, key: string): void {
   change(view, () => {
-    const list = view.branch.keys?.get(wellFormed(key));
+    const list = view.branch.keys?.get(key.toWellFormed());
     if (list !== undefined && list.last !== NONE) erase(view.doc.store, list.last);
   });
 }
 
 export function hasKey(view: SharedType, key: string): boolean {
   const { store } = view.doc;
-  const last = view.branch.keys?.get(wellFormed(key))?.last ?? NONE;
+  const last = view.branch.keys?.get(key.toWellFormed())?.last ?? NONE;
   return last !== NONE && !store.isDeleted(last);
 }
 
@@ -48,7 +47,7 @@ export function hasKey(view: SharedType, key: string): boolean {
 export function getKey(view: SharedType, key: string): Output {
   const { doc, branch } = view;
   const { store } = doc;
-  const last = branch.keys?.get(wellFormed(key))?.last ?? NONE;
+  const last = branch.keys?.get(key.toWellFormed())?.last ?? NONE;
   if (last === NONE || store.isDeleted(last)) return undefined;
   return outputOf(doc, last, store.length[last]! - 1);
 }

@@ -21,7 +21,6 @@ import {
 } from "../core/typing.ts";
 import { Draft, type Input, placeOne } from "./draft.ts";
 import { attached, change, type Output, SharedType } from "./view.ts";
-import { wellFormed } from "../wire/wire.ts";
 
 /**
  * A collaborative text. Positions and lengths count UTF-16 code units, as JavaScript strings do, and an embed counts as
@@ -76,12 +75,12 @@ export class SharedText extends SharedType {
    */
   insert(index: number, text: string, attributes?: Attributes): void {
     const { doc } = this;
-    if (attributes === undefined && appendTyped(doc, this.branch, index, wellFormed(text))) return;
+    if (attributes === undefined && appendTyped(doc, this.branch, index, text.toWellFormed())) return;
     const list = this.open();
     try {
       checkIndex(index, list.length);
       if (text === "") return;
-      const whole = wellFormed(text);
+      const whole = text.toWellFormed();
       if (attributes === undefined && continueText(doc, list, index, whole)) return;
       if (list.marks === 0 && isBare(attributes)) typeText(doc, list, index, whole);
       else {
@@ -182,7 +181,7 @@ export class SharedText extends SharedType {
       const attributes = checkedAttributes(step.attributes) ?? {};
       const { insert } = step;
       if (typeof insert !== "string") this.insertEmbed(cursor, checkedEmbed(insert), attributes);
-      else if (insert !== "") cursor.insert(wellFormed(insert), attributes);
+      else if (insert !== "") cursor.insert(insert.toWellFormed(), attributes);
     }
   }
 

@@ -12,7 +12,6 @@ import { BINARY, STRING, TYPE } from "../core/content.ts";
 import type { Doc } from "../core/doc.ts";
 import { DocumentError } from "../core/errors.ts";
 import type { Store } from "../core/store.ts";
-import { wellFormed } from "../wire/wire.ts";
 import { Draft, type Input } from "./draft.ts";
 import {
   branchJson,
@@ -74,7 +73,7 @@ export function writeContent(doc: Doc, content: Json): void {
   const writer = new JsonWriter(doc);
   doc.transact(() => {
     for (const name of new Set([...doc.rootNames(), ...Object.keys(content)])) {
-      const root = store.root(wellFormed(name));
+      const root = store.root(name.toWellFormed());
       const form = formOf(store, root);
       if (writer.write(root, Object.hasOwn(content, name) ? content[name]! : EMPTY[form])) continue;
       const expected = isEmpty(store, root) ? "a string, an array or an object" : NAMES[form];
@@ -292,7 +291,7 @@ function newPiecesOf(nodes: readonly TreeNode[]): { pieces: NewPiece[]; marks: M
       marks.push(own);
       run = "";
     }
-    run += wellFormed(text ?? "");
+    run += (text ?? "").toWellFormed();
     for (let left = text?.length ?? 0; left > 0; left--) marks.push(own);
   }
   return { pieces: [...parts, wordsOf(run)].flat(), marks };

@@ -7,17 +7,7 @@
 import { type Reader, type Writer } from "@quorate/kernel";
 
 import { DocumentError } from "../core/errors.ts";
-import {
-  takeBytes,
-  takeCount,
-  takeInt,
-  takeText,
-  wellFormed,
-  writeBytes,
-  writeInt,
-  writeText,
-  writeUint,
-} from "./wire.ts";
+import { takeBytes, takeCount, takeInt, takeText, writeBytes, writeInt, writeText, writeUint } from "./wire.ts";
 
 /**
  * Values that a document can contain besides shared types. Objects are plain; values must not be modified in place.
@@ -174,7 +164,7 @@ export function copyValue(value: unknown, depth = 0): Value {
     case "number":
       return value;
     case "string":
-      return wellFormed(value);
+      return value.toWellFormed();
     case "bigint":
       if (BigInt.asIntN(64, value) === value) return value;
       throw new DocumentError("unsupported-value", "a bigint of more than 64 bits");
@@ -195,7 +185,7 @@ export function copyValue(value: unknown, depth = 0): Value {
   }
   const copy: { [key: string]: Value } = {};
   for (const [key, item] of Object.entries(value)) {
-    setOwn(copy, wellFormed(key), copyValue(item, depth + 1));
+    setOwn(copy, key.toWellFormed(), copyValue(item, depth + 1));
   }
   return copy;
 }

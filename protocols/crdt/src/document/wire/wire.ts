@@ -124,8 +124,3 @@ function isLow(unit: number): boolean {
 export function halves(text: string, at: number): boolean {
   return at > 0 && isLow(text.charCodeAt(at)) && isHigh(text.charCodeAt(at - 1));
 }
-
-/** Text with unpaired surrogates replaced by U+FFFD, as all replicas will decode it. */
-export function wellFormed(text: string): string {
-  return text.toWellFormed();
-}
