@@ -129,7 +129,8 @@ class TypeFiles {
 
 /** Divides a file into parts that declare, import or export one name each. */
 function partsOf(file) {
-  const { code: text, errors } = isolatedDeclarationSync(file, readFileSync(file, "utf8"));
+  const { stripInternal } = JSON.parse(readFileSync(file.replace(/src\/.*/, "tsconfig.json"), "utf8")).compilerOptions;
+  const { code: text, errors } = isolatedDeclarationSync(file, readFileSync(file, "utf8"), { stripInternal });
   if (errors.length > 0) throw new Error(`${file}: ${errors[0].message}\n${errors[0].codeframe}`);
   const statements = statementsOf(file.replace(/ts$/, "d.ts"), text);
   return statements.flatMap((statement, i) => {

@@ -5,7 +5,7 @@ import { simulate } from "quorate/testing";
 import { transformWithEsbuild } from "vite";
 
 const INSTALL =
-  '```sh\n# Not released yet: see "Get started".\nnpm install ./quorate-0.1.0.tgz\nnpx quorate up  # runs a local cluster\n```';
+  '```sh\n# Not released yet: see "Get started".\nnpm install git+REPOSITORY_URL\nnpx quorate up  # runs a local cluster\n```';
 const INSTANCES = ["A", "B", "C"];
 /** The instance that gets the lock as the fourth crashes with it, after each has had one turn. */
 const CRASHING_TURN = 4;

@@ -122,7 +122,7 @@ for (const viewport of [
 ]) {
   test(`at ${viewport.width} px, the home page begins with the install line, and is one main landmark`, async (t) => {
     const page = await open(t, "", { viewport });
-    const { y, height } = await page.locator(".line", { hasText: "npm install ./quorate" }).boundingBox();
+    const { y, height } = await page.locator(".line", { hasText: "npm install git+" }).boundingBox();
     assert.ok(y + height < viewport.height);
     assert.doesNotMatch(await page.getByRole("main").innerText(), /npm (start|test|run)/);
     await page.evaluate(axe.source);

@@ -167,12 +167,14 @@ test("a cluster runs from the package", async (t) => {
 test("types and values are the same for every kind of module", async () => {
   installed.write(
     "service.cts",
-    `import { connect, type Lock, QuorateError } from "quorate";
+    `import { connect, type Lock, Quorate, QuorateError } from "quorate";
     import { Chubby } from "quorate/chubby";
     import { SharedDocument } from "quorate/documents";
     import { Node } from "quorate/node";
     import { Cluster } from "quorate/testing";
     import { Transactions } from "quorate/transactions";
+    // Frameworks for dependency injection take a class as a token only if its constructor is public.
+    export const token: new (...args: never[]) => InstanceType<typeof Quorate> = Quorate;
     export const clients = [Chubby, SharedDocument, Transactions];
     export async function work(node: Node): Promise<string | undefined> {
       const cluster: Cluster = await Cluster.start({ nodes: 3 });
