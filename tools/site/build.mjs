@@ -25,7 +25,7 @@ export async function buildSite(base) {
   cpSync("dist/site", `${PAGES}/public/lab`, { recursive: true, filter });
   // Tell the lab where the site is, so that it links to the site's pages (apps/web/src/page/site.ts).
   const lab = `${PAGES}/public/lab/index.html`;
-  writeFileSync(lab, rewritten(readFileSync(lab, "utf8"), /<title>/, '<meta name="site" content="../../" /><title>'));
+  writeFileSync(lab, rewritten(readFileSync(lab, "utf8"), /<title>/, '<meta name="site" content="../" /><title>'));
   await build("tools/site", { base, outDir: path.join(SERVED, base) });
 }
 

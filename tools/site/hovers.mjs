@@ -9,7 +9,7 @@ import ts from "typescript";
 import { COMPILER_OPTIONS, modulesOf, PAGES } from "../../tests/dist/package/guide-modules.js";
 
 /** The modules exist only in memory, but find the workspaces' packages from this folder. */
-const ROOT = path.resolve("site/dist/modules").replaceAll(path.sep, "/");
+const ROOT = path.resolve("tools/site/dist/modules").replaceAll(path.sep, "/");
 /** Prints a named type by its name, also where the block does not import it. */
 const FORMAT = ts.TypeFormatFlags.UseAliasDefinedOutsideCurrentScope;
 /** Matches the files that declare JavaScript's own names and `console`, which need no popup. */

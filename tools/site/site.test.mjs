@@ -42,8 +42,8 @@ test("each link within the site leads to a file and to its anchor", () => {
 test("the check finds a missing page, a missing anchor, and a link without the base path", () => {
   const wrong = [`${BASE}no-page.html`, `${BASE}api/#no-anchor`, "/guarantees.html"];
   const links = [...wrong, `${BASE}contents.html#tasks`].map((href) => `<a href="${href}">link</a>`);
-  writeFileSync("site/dist/broken.html", links.join("\n"));
-  const { broken, successful } = checkLinks("site/dist/broken.html");
+  writeFileSync("tools/site/dist/broken.html", links.join("\n"));
+  const { broken, successful } = checkLinks("tools/site/dist/broken.html");
   assert.equal(broken.length, wrong.length);
   assert.equal(successful, 1);
 });
@@ -113,7 +113,11 @@ test("the search index is small, and has no source files and no notes from their
   );
   assert.ok(index.length < 1_300_000, `${index.length} bytes`);
   assert.match(index, /guides\/distributed-lock\.html/);
-  assert.doesNotMatch(index, /\.(ts|mjs)\.html|source\/(protocols|services|specs|tests|testkit)\//);
+  assert.doesNotMatch(index, /\.(ts|mjs)\.html/);
+  // The kernel's contract and the client's guide are in the sidebar, so the search has them.
+  const notes =
+    /source\/(?!protocols\/kernel\/PROTOCOL|libraries\/client\/)(protocols|services|libraries|lab|tests)\/[^"]*/;
+  assert.equal(notes.exec(index)?.[0], undefined);
 });
 
 for (const viewport of [

@@ -47,7 +47,8 @@ function blockWith(text: string, page: string = "docs/start/package.md"): string
 async function projectAfter(t: TestContext, script: string): Promise<string> {
   const project = temporaryDirectory(t);
   await succeeds(`npm init --yes\n${script}`, project);
-  await succeeds(`diff --recursive --exclude=node_modules ${root}/package node_modules/quorate/`, project);
+  const addedByManagers = "--exclude=node_modules --exclude=.bun-tag";
+  await succeeds(`diff --recursive ${addedByManagers} ${root}/package node_modules/quorate/`, project);
   return project;
 }
 

@@ -72,7 +72,7 @@ export default {
     nav: [
       { text: "Which protocol?", link: "/start/which-protocol" },
       { text: "Protocols", link: "/protocols/raft", activeMatch: "^/protocols/" },
-      { text: "Guides", link: "/guides/distributed-lock", activeMatch: "^/(guides|source/client)/" },
+      { text: "Guides", link: "/guides/distributed-lock", activeMatch: "^/(guides|source/libraries/client)/" },
       { text: "API", link: "/api/", activeMatch: "^/api/" },
       { text: "Lab", link: "/lab/index.html#stories", target: "_self", noIcon: true },
     ],
