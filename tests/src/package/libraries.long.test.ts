@@ -154,7 +154,7 @@ test("a browser project compiles without the types of Node, and the package has 
   const compiler = path.join(ROOT, "node_modules/typescript/bin/tsc");
   const flags = "--noEmit --strict --target es2022 --module preserve --moduleResolution bundler";
   await installed.succeeds(`node ${compiler} ${flags} browser.mts`);
-  assert.match(await installed.succeeds("cat node_modules/quorate/PROTOCOL.md"), /## K21/);
+  assert.match(await installed.succeeds("cat node_modules/quorate/protocols/kernel/PROTOCOL.md"), /## K21/);
 });
 
 test("a bundle for browsers has only what the program uses", async () => {

@@ -46,7 +46,7 @@ function copyOf(t: TestContext, files: readonly string[], edit = (text: string) 
 function runBrokenStep(t: TestContext, text: string, replacement: string) {
   const files = ["package.json", "tools/tour.mjs", "examples/file-conflicts.ts"];
   const root = copyOf(t, files, (content) => content.replace(text, replacement));
-  fs.symlinkSync(path.join(ROOT, "node_modules"), path.join(root, "node_modules"));
+  for (const folder of ["node_modules", "dist"]) fs.symlinkSync(path.join(ROOT, folder), path.join(root, folder));
   return startTour(t, "vector-clocks", root).tour.complete("", COMMAND_MS);
 }
 
