@@ -142,7 +142,8 @@ class ServedPackages {
         this.imports[path.posix.join(name, subpath)] = `/${path.posix.join(name, target.default)}`;
       }
     }
-    for (const each of Object.keys(dependencies)) this.add(each);
+    // Only workspaces are served, so a script that needs a third party's package fails.
+    for (const each of Object.keys(dependencies)) if (each.startsWith("@quorate/")) this.add(each);
   }
 
   /** A file such as `/@quorate/lab/dist/index.js`; only built files are served. */
