@@ -19,7 +19,6 @@ declare -A recipes=(
   [chat]="from_project ../examples/chat $(git hash-object examples/chat/package.json)"
   [debian-host]="debian_system bookworm 26 dbus libpam-systemd openssh-server polkitd sudo systemd-container" # For the deployment guide.
   [deno]="from_npm deno@2.9.11"
-  [earlier]="from_history $(tools/earlier-release.sh)"
   [editor]="from_project ../examples/editor $(git hash-object examples/editor/package.json)"
   [etcd]="from_debian_suite forky etcd-server etcd-client"
   [etcd-load]="etcd_load_from_source trixie $(git hash-object tests/go/etcd_load.go)" # For the table of faults.
@@ -72,6 +71,7 @@ declare -A recipes=(
   [zookeeper]="zookeeper_from_debian_suite forky 4.1.2"
   [zookeeper-3.4]="from_debian_suite bullseye libzookeeper-java"
 )
+while read -r commit; do recipes[release-${commit:0:8}]="from_release $commit"; done < <(grep -v '^#' tests/releases.txt)
 
 # These peers are installed only when named explicitly. The tests that need them do so.
 on_request=(debian-host etcd-load etcd-tests flink hashicorp-{raft,serf} kubernetes-tests nextjs spark trivy zookeeper-3.4)
@@ -272,11 +272,22 @@ zookeeper_from_debian_suite() {
   rm -r spark
 }
 
-# Builds an earlier commit of this repository, for the rolling upgrade test.
-from_history() {
+# Packs a released commit of this repository, and installs the package. Its optional packages and Yjs get the versions
+# with which it was tested.
+from_release() {
   git -C "$root" cat-file -e "$1^{commit}" || fail "this clone lacks commit $1: run \"git fetch --unshallow\""
-  git -C "$root" archive "$1" | tar -x
-  node tools/setup.mjs --product
+  git -C "$root" archive --prefix=source/ "$1" | tar -x
+  npm run pack --prefix source --silent
+  mv source/examples source/quorate-*.tgz .
+  local tested
+  mapfile -t tested < <(tar -xOf quorate-*.tgz package/package.json | node -p '
+    const { peerDependencies } = JSON.parse(fs.readFileSync(0));
+    const { packages } = require("./source/package-lock.json");
+    const names = [...Object.keys(peerDependencies), "@ethereumjs/binarytree", "yjs"];
+    names.map((name) => name + "@" + packages["node_modules/" + name].version).join("\n")')
+  rm -r source
+  echo '{ "type": "module" }' >package.json
+  from_npm --save-exact ./quorate-*.tgz "${tested[@]}"
 }
 
 install_peer() (

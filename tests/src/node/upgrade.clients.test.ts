@@ -10,8 +10,8 @@ import path from "node:path";
 import { test } from "node:test";
 
 import { type Cluster, NAMES, withCluster } from "@quorate/testkit/cluster";
-import { COMMAND, commandIn } from "@quorate/testkit/node-process";
-import { peerFile } from "@quorate/testkit/peers/installed";
+import { COMMAND } from "@quorate/testkit/node-process";
+import { LAST_RELEASE } from "@quorate/testkit/releases";
 
 import { agree } from "../etcd/checks.ts";
 import { connect } from "../etcd/client.ts";
@@ -55,7 +55,7 @@ test("nodes start with the data of an earlier release, and keep it", () =>
   }));
 
 test("nodes are upgraded one after the other and one goes back while clients write, and no acknowledged write is lost", (t) => {
-  const program = commandIn(peerFile("earlier", "."));
+  const program = LAST_RELEASE.command;
   return withCluster({ services: "etcd", prepare, program }, async (cluster) => {
     const load = new Load(cluster);
     load.start();
