@@ -151,7 +151,10 @@ test("a node with the chain of other settings says what to do", async (t) => {
   node.child.kill("SIGTERM");
   await node.exited;
   const { status, stderr } = await run(argumentsFor(dir, ...chain, "--chain-id", "5", "--log-level", "silent"));
-  assert.match(stderr, /^quorate: [^\n]+ other settings: [^\n]+ an empty directory\. [^\n]+ through a transition\n$/);
+  assert.match(
+    stderr,
+    /^quorate: [^\n]+ other settings: [^\n]+ keep this directory and use another one\. [^\n]+ through a transition\n$/,
+  );
   assert.equal(status, 1);
 });
 

@@ -21,3 +21,14 @@ test("a local chain is declared new at its first start, and again only if all of
   assert.deepEqual(marksWithout("n2"), [false, false]);
   assert.deepEqual(marksWithout("n1", "n2"), [true, true]);
 });
+
+test("a chain that was restored into one node's directory gets its keys, and is not declared new", (t) => {
+  const directory = temporaryDirectory(t);
+  const names = ["n1", "n2"];
+  fs.mkdirSync(path.join(directory, "n2", "ethereum"), { recursive: true });
+  const settings = localChain(directory, new Map(names.map((name) => [name, { host: "127.0.0.1", port: 1 }])));
+  for (const name of names) {
+    assert.ok(!isMarkedFounder(path.join(directory, name)));
+    assert.ok(fs.existsSync(settings.get(name)!["validatorKeyFile"]!));
+  }
+});

@@ -11,11 +11,17 @@ import { type Address, formatAddress } from "@quorate/net";
 import { ServerError } from "@quorate/service/settings";
 
 import { addressOf, derivedKey } from "./consensus/identity.ts";
+import { holdsChain } from "./storage/directory.ts";
 
 /**
  * The keys follow from this text and the nodes' names, so they are no secret. Such a chain must stay on its machine.
  */
 const KEY_PASSPHRASE = "quorate";
+
+/** Returns the validator key of the node with this name. Stored chains depend on it, so it must never change. */
+export function localKey(name: string): Uint8Array {
+  return derivedKey(KEY_PASSPHRASE, name);
+}
 
 /**
  * Returns the settings that each node needs, by its name.
@@ -34,14 +40,13 @@ export function localChain(
     throw new ServerError({ code: "settings", reason });
   }
   // A single missing directory is a lost disk, whose node must get the chain from the others. Without any, the chain
-  // begins anew.
-  const isNew = known === 0 || [...peers.keys()].every((name) => !fs.existsSync(path.join(directory, name)));
+  // begins anew. A chain that was restored or moved here has no key files yet, but is not new.
+  const dataDirs = Array.from(peers.keys(), (name) => path.join(directory, name));
+  const isNew = !dataDirs.some(known === 0 ? holdsChain : fs.existsSync);
   const nodes = Array.from(peers, ([name, peer]) => {
-    const [key, keyFile] = [derivedKey(KEY_PASSPHRASE, name), path.join(directory, `${name}.validator`)];
-    if (isNew) {
-      markFounder(path.join(directory, name), "all");
-      fs.writeFileSync(keyFile, key.toHex(), { mode: 0o600 });
-    }
+    const [key, keyFile] = [localKey(name), path.join(directory, `${name}.validator`)];
+    if (isNew) markFounder(path.join(directory, name), "all");
+    if (isNew || known === 0) fs.writeFileSync(keyFile, key.toHex(), { mode: 0o600 });
     return { name, peer, keyFile, address: addressOf(key) };
   });
   const shared = {

@@ -19,8 +19,9 @@ import { NETWORK_GAS } from "./genesis/parameters.ts";
 import { ethereumOperations } from "./operations.ts";
 import { readAllowlist } from "./pool/allowlist.ts";
 import { type EthereumSettings, STALLED_SECONDS, type TrustedBlock } from "./settings.ts";
+import { chainDirectory } from "./storage/directory.ts";
 import { MIN_HISTORY } from "./storage/state-history.ts";
-import { chainDirectory, type GenesisSettings } from "./sync/backup.ts";
+import type { GenesisSettings } from "./sync/backup.ts";
 
 export { restore } from "./sync/backup.ts";
 

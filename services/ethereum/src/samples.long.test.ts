@@ -14,7 +14,7 @@ import { signerOf } from "./consensus/identity.ts";
 import { PACKET } from "./consensus/overlay.ts";
 import { addresses, keys, rules, transfer } from "./execution-client.fixture.ts";
 import { ANSWER, HELLO, prove } from "./peers/handshake.ts";
-import { checkVersion } from "./storage/format.ts";
+import { upgradeStore } from "./storage/format.ts";
 import { MemoryStore } from "./storage/memory-store.ts";
 import type { Store } from "./storage/store.ts";
 import { keyOf, SteppedNode } from "./sync/stepped-node.fixture.ts";
@@ -38,7 +38,7 @@ async function entriesOf(store: Store): Promise<Record<string, string>> {
 /** Makes a chain with a log, a transfer and an empty block. Its times and signatures are the same in every run. */
 async function chainBy(t: TestContext, kind: "bft" | "proof-of-stake" | "proof-of-authority"): Promise<Store> {
   const store = new MemoryStore();
-  await checkVersion(store);
+  await upgradeStore(store, rules);
   const node = await SteppedNode.start({ kind, store });
   atEnd(t, () => node.close());
   // This contract's constructor emits a log with the topics 1 and 2.

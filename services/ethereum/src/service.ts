@@ -5,6 +5,7 @@ import { ServerError } from "@quorate/service/settings";
 import { chainPlanOf, fixedSettings } from "./genesis/chain-plan.ts";
 import type { localChain } from "./local-chain.ts";
 import { type EthereumSettings, settings } from "./settings.ts";
+import type * as stoppedChain from "./stopped-chain.ts";
 
 /** An Ethereum chain with JSON-RPC. */
 export const ethereum: Service<EthereumSettings> = {
@@ -56,9 +57,25 @@ export function lacksValidators(given: EthereumSettings, nodes: number): boolean
  * @throws ServerError if Ethereum's optional packages are missing.
  */
 export async function loadLocalChain(): Promise<typeof localChain> {
+  checkPackages();
+  return (await import("./local-chain.ts")).localChain;
+}
+
+/**
+ * Loads the functions that work on a stopped node's chain.
+ * @throws ServerError if Ethereum's optional packages are missing.
+ */
+export async function loadStoppedChain(): Promise<typeof stoppedChain> {
+  checkPackages();
+  return import("./stopped-chain.ts");
+}
+
+function checkPackages(): void {
   const fault = ethereumPackageFault();
-  if (fault === undefined) return (await import("./local-chain.ts")).localChain;
+  if (fault === undefined) return;
   throw new ServerError({ code: "settings", reason: `ethereum needs other packages: ${fault}` });
 }
 
 export { STALLED_SECONDS } from "./settings.ts";
+export type { DerivedValidator } from "./stopped-chain.ts";
+export { chainDirectory, holdsChain } from "./storage/directory.ts";

@@ -95,7 +95,7 @@ test("a chain that cannot be opened is reported with a remedy", () =>
     fs.truncateSync(path.join(own, manifest));
     const damaged = cluster.launch("n3");
     await damaged.until("it says what to do", () =>
-      /the chain in .* move the whole data directory away/.test(cluster.log("n3")),
+      /the chain in .* keep the data directory, and start with another/.test(cluster.log("n3")),
     );
 
     await cluster.kill("n3");

@@ -26,15 +26,15 @@ import type { OwnBackup } from "@quorate/service";
 import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
 import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "../development/accounts.ts";
 import { type ChainSettings, ExecutionClient } from "../execution-client.ts";
+import { Rules } from "../execution/rules.ts";
 import { Endpoint } from "../gateway/endpoint.ts";
 import { type ChainPlan, genesisOf, isByzantine } from "../genesis/chain-plan.ts";
-import { type BlockTiming, NETWORK_GAS } from "../genesis/parameters.ts";
+import { NETWORK_GAS } from "../genesis/parameters.ts";
 import type { RpcNode } from "../rpc/method.ts";
 import type { TrustedBlock } from "../settings.ts";
-import { withStakes } from "../staking/contract.ts";
 import { OwnStake } from "../staking/own-stake.ts";
 import { summariesOf, type ValidatorSummary } from "../staking/validator-summary.ts";
-import { checkVersion } from "../storage/format.ts";
+import { checkVersion, upgradeStore } from "../storage/format.ts";
 import { LevelStore } from "../storage/level-store.ts";
 import { backupPieces, type GenesisSettings, restartFault } from "../sync/backup.ts";
 import { NodeSync } from "../sync/node-sync.ts";
@@ -42,6 +42,7 @@ import { BlockDemand } from "./block-demand.ts";
 import { checkGenesis, ConsensusAdapter, type OpenExecution } from "./consensus-adapter.ts";
 import { checkpointing } from "./engine-blocks.ts";
 import { type CreatedEngine, createEngine, type EngineOptions, type ValidatorSet } from "./engines.ts";
+import { chainOf, genesisFieldsOf } from "./genesis-block.ts";
 import { CREATEX_DEPLOYER, hardhatMethods } from "./hardhat-methods.ts";
 import { signerOf } from "./identity.ts";
 import { IncomingTransactions } from "./incoming-transactions.ts";
@@ -164,7 +165,7 @@ export class NetworkNode {
       timing: options.timing,
       transitions,
       signer,
-      first: { timestamp: chain.genesis.timestamp, payload: fingerprintOf(chain, options.timing) },
+      first: genesisFieldsOf(chain, options.timing),
     });
     this.engine = engine;
     this.genesis = genesisHash;
@@ -280,7 +281,7 @@ export class NetworkNode {
     const { stateHistory, senders, transitions, onFatal: onError } = this.options;
     const history = stateHistory === 0 ? undefined : { blocks: stateHistory, onError };
     const settings = { ...chain, senders, transitions, ...(history && { history }) };
-    this.open = await openExecution(dataDir, settings, this.genesis, this.schedule);
+    this.open = await openExecution(dataDir, settings, this.genesis, this.schedule, host.logger);
     const { client } = this.open;
     this.monitor = await this.openMonitor(this.open);
     const storedHeight = numberOf(client.chain.head);
@@ -585,12 +586,6 @@ export class NetworkNode {
   }
 }
 
-/** Returns the chain's settings. Under proof of stake, it adds the initial validators' stakes to the genesis state. */
-function chainOf({ kind, chain, validators }: NetworkOptions): ChainSettings {
-  if (kind !== "proof-of-stake") return chain;
-  return { ...chain, genesis: withStakes(chain.genesis, validators) };
-}
-
 /**
  * Opens the chain's store and its execution client.
  * @throws HostError if the disk cannot be used, ForeignChain if it holds a different chain, or ServerError if the
@@ -601,11 +596,13 @@ async function openExecution(
   chain: ChainSettings,
   genesis: Hash,
   schedule: Schedule,
+  logger: ServiceNode["logger"],
 ): Promise<OpenStore> {
   const store = await LevelStore.open(dataDir);
   try {
     await checkVersion(store);
     await checkGenesis(store, genesis);
+    await upgradeStore(store, new Rules(chain), () => logger.info("indexes the logs of an earlier release's chain"));
     const client = await ExecutionClient.open(store, chain);
     await schedule.adopt(store, client.chain.head);
     return { store, client };
@@ -621,20 +618,4 @@ async function openExecution(
 function flagsOf({ kind, chain, validators }: NetworkOptions): string {
   const flags = `--chain ${kind} --chain-id ${chain.chainId} --validators ${validators.join(",")}`;
   return `${flags}, and the same --genesis-file and chain parameters, if there are any`;
-}
-
-/**
- * Serializes the chain's rules, timing and initial accounts. The result goes into the engine's genesis block, so that
- * chains with different settings get different hashes. A later hardfork is left out, because it is scheduled while the
- * chain runs.
- */
-function fingerprintOf({ genesis, ...rules }: ChainSettings, timing: BlockTiming = {}): Uint8Array {
-  const accounts = [...genesis.accounts];
-  const text = JSON.stringify(
-    { ...rules, osakaTime: undefined, ...timing, ...genesis, accounts },
-    (_key, value: unknown) => {
-      return typeof value === "bigint" ? value.toString() : value;
-    },
-  );
-  return Buffer.from(text);
 }

@@ -50,7 +50,7 @@ export class Schedule {
     if (header.number > 0n && past !== pastOf(this.changes)) {
       const reason =
         `the genesis file changes the past: this node has block ${header.number} of the time ${header.timestamp}, which followed ${past}. ` +
-        "Keep those entries, and give new ones a later block or osakaTime. If the other nodes did follow this file, start with an empty data directory";
+        "Keep those entries, and give new ones a later block or osakaTime. If the other nodes did follow this file, keep this data directory, and start with another --data-dir, into which the node downloads their chain";
       throw new ServerError({ code: "settings", reason });
     }
     await store.write([[STORED, Buffer.from(own)]]);

@@ -76,6 +76,9 @@ export interface PeerPortOptions {
 }
 
 const HANDSHAKE_MS = 10_000;
+/** The first release had no version in its hello. It cannot read ours, and closes the connection without a refusal. */
+const UNANSWERED =
+  "it closed the connection without an answer, as a release with an earlier protocol between nodes does: if it runs one, upgrade all nodes of the chain together";
 /** Accepting a connection is charged as this much work, which covers TLS. That allows about 20 handshakes a second. */
 const ACCEPT_MS = 3;
 const HANDSHAKES = { share: 0.1, bytesPerSecond: 1 << 20 };
@@ -158,7 +161,10 @@ export class PeerPort {
         resolve("");
       };
       socket.on("error", (error: Error) => (reason = connectFault(error)));
-      socket.once("secureConnect", () => this.greet(socket, { address, key }, onWelcome));
+      socket.once("secureConnect", () => {
+        reason = UNANSWERED;
+        this.greet(socket, { address, key }, onWelcome);
+      });
       socket.once("close", () => {
         this.dialled.delete(socket);
         cancel();

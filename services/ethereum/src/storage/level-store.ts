@@ -45,7 +45,7 @@ export class LevelStore implements Store {
         code: "configuration",
         reason:
           `the chain in ${path} cannot be opened: ${reason}. ` +
-          "If it is damaged, move the whole data directory away, and the node downloads the chain from its peers",
+          "If it is damaged, keep the data directory, and start with another --data-dir, into which the node downloads the chain from its peers",
       });
     }
     return new LevelStore(database);

@@ -16,6 +16,8 @@ import { bool, bytes, decode, encode, list, struct, text } from "@quorate/kernel
 
 import { storedCheckpoint } from "../consensus/engine-blocks.ts";
 import type { ChainTransition } from "../genesis/parameters.ts";
+import { chainDirectory } from "../storage/directory.ts";
+import { checkVersion } from "../storage/format.ts";
 import { type Entries, LevelStore } from "../storage/level-store.ts";
 import type { Change, Store } from "../storage/store.ts";
 import { GUARD_PREFIX, RESTORED } from "./signing-guard.ts";
@@ -45,11 +47,10 @@ const ENTRIES = list(struct<Entry>({ key: text, value: bytes }));
  */
 const [LAST, MORE] = [0, 2];
 const PIECE_BYTES = 512 << 10;
-
-/** The directory for the chain's store, within a node's data directory. */
-export function chainDirectory(dataDir: string): string {
-  return path.join(dataDir, "ethereum");
-}
+/** The advice for a chain that a cluster ran without `--validators`. Its backup does not say who founded it. */
+const DERIVED_KEYS =
+  "Its validators' keys follow from the names of the nodes that founded it. quorate up finds them by itself. " +
+  "For quorate serve, restore with those names in --cluster, and run quorate chain move, which prints the further flags.";
 
 /**
  * Returns the pieces of a backup.
@@ -85,6 +86,7 @@ export function backupPieces(
 
 /**
  * Writes a backup's chain into a new data directory. Resolves to the advice for the operator who will start the node.
+ * @throws HostError if a later release has written the backup. The node migrates an earlier one when it starts.
  */
 export async function restore(
   dataDir: string,
@@ -101,6 +103,7 @@ export async function restore(
       if (settings === undefined) settings = decode(GENESIS_SETTINGS, section);
       else await store.write(decode(ENTRIES, section).map(({ key, value }) => [key, value]));
     }
+    await checkVersion(store);
     height = (await storedCheckpoint(store))!.block.height;
     if (settings?.isByzantine === true) await store.write([[RESTORED, Buffer.from(`${height} ${name}`)]]);
   } finally {
@@ -108,6 +111,7 @@ export async function restore(
   }
   const { flags, genesisFile, isByzantine } = settings!;
   const advice = [`The Ethereum chain continues with the same validator keys, and needs ${flags}.`];
+  if (!flags.includes("--validators")) advice.push(DERIVED_KEYS);
   if (genesisFile !== "") {
     writeFileSync(path.join(directory, "genesis.json"), genesisFile, { flush: true });
     advice.push("A copy of the genesis file is in the data directory, as ethereum/genesis.json.");
@@ -116,7 +120,7 @@ export async function restore(
     advice.push(
       "Go on only if your own organisation took this backup, because its blocks and balances are not verified.",
       `If no node has the chain any more, ${restartAdvice(height, name)}.`,
-      "The other organisations then start on empty directories, and each runs quorate chain resume.",
+      "The other organisations then start on new data directories, and each runs quorate chain resume.",
     );
   } else advice.push("If no other node has the chain any more, run quorate chain resume at each validator.");
   return advice.join(" ");

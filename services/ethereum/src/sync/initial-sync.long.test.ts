@@ -62,7 +62,10 @@ test("a node that has taken a forged chain stops serving when an honest source a
   await until("it has noticed", () => /has proven another Ethereum block 2 /.test(first.sync.fault));
   await first.close();
   const node = await start(t, { signer: "other", sources: [honest], store: first.store, prunes: true, trusted });
-  assert.match(node.sync.fault, /block 6 is not that of --trusted-block.*empty data directory/);
+  assert.match(
+    node.sync.fault,
+    /block 6 is not that of --trusted-block.*keep this data directory, and start with another/,
+  );
   await until("it has started", () => node.sync.isReady);
   const next = await start(t, { signer: "other", sources: [node] });
   await until("the forged chain is not passed on", () => next.warnings.join().includes("no chain to offer"));

@@ -17,7 +17,8 @@ import { crypto, signerOf } from "../consensus/identity.ts";
 import { addresses, keys, rules, transfer } from "../execution-client.fixture.ts";
 import { LevelStore } from "../storage/level-store.ts";
 import { logValue } from "../storage/log-index.ts";
-import { backupPieces, chainDirectory, restore } from "./backup.ts";
+import { chainDirectory } from "../storage/directory.ts";
+import { backupPieces, restore } from "./backup.ts";
 import { ANSWER_ITEMS, type DownloadMessage } from "./downloads.ts";
 import { DEPTH, keyOf, SteppedNode, type SteppedOptions } from "./stepped-node.fixture.ts";
 

@@ -127,7 +127,7 @@ export class NodeSync {
     const { trusted } = this.options;
     const conflict = this.initial?.conflict;
     if (this.contradictsTrusted) {
-      return `this node's Ethereum block ${trusted!.height} is not that of --trusted-block: check the hash, and if it is right, start with an empty data directory`;
+      return `this node's Ethereum block ${trusted!.height} is not that of --trusted-block: check the hash, and if it is right, keep this data directory, and start with another --data-dir`;
     }
     if (conflict !== undefined) {
       return `${conflict.source} has proven another Ethereum block ${conflict.height} than this node has, so one of two histories is forged: restart with a later block as --trusted-block`;
