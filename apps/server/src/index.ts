@@ -8,6 +8,8 @@ export {
   type RestoreOptions,
 } from "./backup/restore-and-recover.ts";
 export { hasNodeData, refuseIncomplete } from "./backup/directory-swap.ts";
+export { adviceToMove } from "./chain/chain-place.ts";
+export { moveChain } from "./chain/move-chain.ts";
 export { type KnownMember, readKnownMembers } from "./members/known-members.ts";
 export { readSavedCluster, saveCluster, type SavedCluster } from "./members/saved-cluster.ts";
 export { type Addresses, type Leadership, RunningNode, type RunningNodeOptions } from "./running-node.ts";

@@ -5,6 +5,7 @@ import path from "node:path";
 
 import { parseAddress } from "@quorate/net";
 import {
+  adviceToMove,
   hasNodeData,
   readKnownMembers,
   recover as recoverMember,
@@ -121,7 +122,9 @@ export async function restore(file: string, flags: RestoreFlags, terminal: Termi
   keepOwner(dataDir, isNewMember ? path.dirname(dataDir) : dataDir);
   const own = founders.find((founder) => founder.name === name)!;
   // A node of a chain belongs to no cluster, and the other nodes may go on running.
-  const forChain = [`Start the node with its previous settings, and with --data-dir ${dataDir}.`];
+  const forChain = [
+    adviceToMove(dataDir) || `Start the node with its previous settings, and with --data-dir ${dataDir}.`,
+  ];
   const forCluster = [
     `Lost: every write after ${restored.cluster.created}.`,
     "Stop all members of the old cluster, if it still runs: they would accept writes beside the new one.",
@@ -132,7 +135,8 @@ export async function restore(file: string, flags: RestoreFlags, terminal: Termi
     ...restored.groups.map(described),
     ...(lacksChain(restored) ? [NEW_CHAIN] : restored.hints),
     ...aboutRevisions(restored.hasRevision, bumpRevision, "restore every member again, into an empty directory,"),
-    ...(restored.groups.some((group) => group.name === "ethereum") ? forChain : forCluster),
+    ...(restored.groups.some((group) => group.name === "ethereum") ? forChain : []),
+    ...(restored.groups.map((group) => group.name).join() === "ethereum" ? [] : forCluster),
     ...aboutOwner(dataDir),
   ];
   terminal.write(`${lines.join("\n")}\n`);
@@ -276,7 +280,7 @@ function refuse(command: string, cause: string | undefined, lost: string | undef
  * If root runs the command, changes the owner of the files in `dataDir` to the user who owns the path `model`.
  * Otherwise a node that does not run as root could not open them.
  */
-function keepOwner(dataDir: string, model: string = dataDir): void {
+export function keepOwner(dataDir: string, model: string = dataDir): void {
   if (process.getuid?.() !== 0) return;
   const { uid, gid } = fs.statSync(model);
   if (model !== dataDir) fs.lchownSync(dataDir, uid, gid);

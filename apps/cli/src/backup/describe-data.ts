@@ -13,7 +13,7 @@ export function lacksChain({ cluster, groups }: Pick<Restored, "cluster" | "grou
 }
 
 /** Returns lines that tell the operator which data the recovered cluster starts with, and what may be missing. */
-export function describeRecovery({ formerName, others, services, left }: SurvivingData): readonly string[] {
+export function describeRecovery({ formerName, others, services }: SurvivingData): readonly string[] {
   const entries = services.map(({ lost, discarded, ...group }) => {
     const damaged = lost === 0 ? "" : `; ${counted(lost, "later entry", "later entries")} cannot be read`;
     const wrong = discarded && `; it may be wrong, so prefer another member: ${discarded}`;
@@ -29,7 +29,6 @@ export function describeRecovery({ formerName, others, services, left }: Survivi
         : "It had no other members, so no later write was acknowledged."
       : `May be missing: every later write, also acknowledged ones, that only ${others.join(" and ")} stored.`,
     ...(isAlone ? [] : ["May be added: the last writes whose clients never learned whether they succeeded."]),
-    ...(left.includes("ethereum") ? [NEW_CHAIN] : []),
   ];
 }
 

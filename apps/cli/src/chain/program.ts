@@ -46,6 +46,12 @@ Examples:
       .description("list the validators, with their missed rounds, open votes and double votes"),
   ).action(async (flags) => onEnd(await (await load()).validators(flags, terminal)));
   addValidatorCommands(chain, terminal, onEnd);
+  chain
+    .command("move")
+    .description("move a chain from the data directory of a cluster's stopped member into one of its own")
+    .requiredOption("--data-dir <dir>", "the member's data directory")
+    .requiredOption("--to <dir>", "a new data directory for the chain's node")
+    .action(async (flags) => onEnd(await (await import("./move.ts")).move(flags, terminal)));
 }
 
 function addValidatorCommands(chain: Command, terminal: Terminal, onEnd: (status: ExitStatus) => void): void {

@@ -6,6 +6,7 @@
 import fs from "node:fs";
 import path from "node:path";
 
+import { moveLocalChain, refuseLocalChain } from "@quorate/server/local-move";
 import {
   checkTimes,
   formatCluster,
@@ -64,7 +65,7 @@ const PARENT_CHECK_MS = 200;
  * @throws ServerError if a node cannot start, or none is left.
  */
 export async function up(flags: UpFlags, terminal: Terminal): Promise<ExitStatus> {
-  const { dataDir, authority, plans } = await plan(flags);
+  const { dataDir, authority, plans } = await plan(flags, terminal);
   const print = flags.json === true ? jsonPrinter(terminal) : textPrinter(terminal, { dataDir, authority });
   const { promise: ended, resolve: end } = Promise.withResolvers<ServerError | undefined>();
   const supervisor = new Supervisor({
@@ -115,7 +116,7 @@ interface Plan {
   readonly plans: readonly NodePlan[];
 }
 
-async function plan(flags: UpFlags): Promise<Plan> {
+async function plan(flags: UpFlags, terminal: Terminal): Promise<Plan> {
   const { config: file } = flags;
   const sources = { flags, environment: process.env, file };
   // Validate the settings here, so that an error is reported once instead of by every node.
@@ -126,6 +127,8 @@ async function plan(flags: UpFlags): Promise<Plan> {
   const given = flags.nodes ?? process.env["QUORATE_NODES"];
   const count = nodeCount(given, isAlone ? 1 : DEFAULT_NODES, needMajority(services));
   const isChain = isLocalChain(services, sources, count);
+  const folder = path.resolve(resolved.values.dataDir);
+  if (!isChain) refuseLocalChain(folder);
   const independence = isChain ? undefined : independenceOf(services, sources);
   if (independence !== undefined) {
     const reason = `${independence} belongs to no cluster: give quorate up neither other services nor validators, or use quorate serve`;
@@ -139,7 +142,7 @@ async function plan(flags: UpFlags): Promise<Plan> {
   }
   // A chain's nodes have a folder of their own, because they cannot use the directories of a cluster that ran here
   // before.
-  const dataDir = path.resolve(resolved.values.dataDir, isChain ? "chain" : "");
+  const dataDir = path.join(folder, isChain ? "chain" : "");
   const authority = certFile === "" ? undefined : trustedCaFile || certFile;
   const members = localMembers(count, HOST, portBase);
   const passedOn = Object.keys(settingTable).flatMap((name) => {
@@ -162,6 +165,8 @@ async function plan(flags: UpFlags): Promise<Plan> {
   };
   if (!isChain) return { dataDir, authority, plans: await clusterPlans(dataDir, members, portBase, planOf) };
   const bases = new Map(members.map(({ name }, index) => [name, portBaseOf(portBase, index)]));
+  const notice = await moveLocalChain({ from: folder, to: dataDir, names: [...bases.keys()], sources });
+  if (notice !== "") terminal.warn(`quorate: ${notice}`);
   const plans = Array.from(await localChainSettings(dataDir, bases), ([name, own]) => {
     return planOf(
       name,

@@ -13,6 +13,7 @@ import type { Member } from "@quorate/service";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 
 import { catalogue, DEFAULT_SERVICES } from "../catalogue.ts";
+import { checkChainPlace } from "../chain/chain-place.ts";
 import { readSavedCluster, saveCluster } from "../members/saved-cluster.ts";
 import { readKept, saveKept } from "../settings/kept-settings.ts";
 import {
@@ -175,8 +176,6 @@ export interface SurvivingData {
   readonly services: readonly SurvivingService[];
   /** True if no service has a log entry or a snapshot, as happens when a node's first start never reached a leader. */
   readonly isEmpty: boolean;
-  /** Services whose data is on this disk but cannot be carried over to the new cluster. */
-  readonly left: readonly string[];
   /** Whether the data includes etcd, whose revision `bumpRevision` raises. */
   readonly hasRevision: boolean;
 }
@@ -215,6 +214,8 @@ export async function recover(
   const left = catalogue.filter(({ groupId }) => survivor.others.includes(groupId));
   try {
     if (services.length === 0 && left.length > 0) throw nothingToRecover(dataDir);
+    // A recovery would leave a chain behind in the old data, which is deleted later.
+    checkChainPlace(dataDir, [], false);
     const hasRevision = await hasRevisionIn(services, bumpRevision);
     const survivingData = {
       formerName: survivor.name,
@@ -223,7 +224,6 @@ export async function recover(
       peers: others.filter(({ port }) => port > 0),
       services,
       isEmpty: survivor.groups.every(({ isEmpty }) => isEmpty),
-      left: left.map((service) => service.name),
       hasRevision,
     };
     if (!(await confirm(survivingData))) return undefined;

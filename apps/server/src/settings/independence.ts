@@ -33,6 +33,12 @@ export function independenceOf(services: readonly string[], sources: Sources): s
     .find((description) => description !== undefined);
 }
 
+/** Whether a node runs nothing but a chain whose validators its settings name. */
+export function isChainNode(services: readonly string[], sources: Sources): boolean {
+  if (services.join() !== "ethereum" || independenceOf(services, sources) === undefined) return false;
+  return !isLocalChain(services, sources, 1);
+}
+
 /** Whether this many nodes on one machine are to be the validators of a chain, instead of a cluster. */
 export function isLocalChain(services: readonly string[], sources: Sources, nodes: number): boolean {
   return services.join() === "ethereum" && lacksValidators(resolveSettings(ethereum.settings, sources).values, nodes);
@@ -72,7 +78,9 @@ export function checkIndependent(
   const source = setting === undefined ? ports.given("peerPort") && ports.sourceOf("peerPort") : sourceOf(setting);
   if (source !== false) refuse(`remove ${source}, and list the other nodes in --peers`);
   if (saved !== undefined && saved.members.length > 1) {
-    refuse(`${values.dataDir} is the directory of a member. Use an empty one, or restore the backup without --cluster`);
+    refuse(
+      `${values.dataDir} is the directory of a member. Choose another --data-dir, or restore the backup without --cluster`,
+    );
   }
 }
 

@@ -9,13 +9,14 @@ import { ServerError } from "@quorate/service/settings";
 
 import { refuseIncomplete } from "../backup/directory-swap.ts";
 import { catalogue, servicesNamed } from "../catalogue.ts";
+import { checkChainPlace } from "../chain/chain-place.ts";
 import { isAnyAddress } from "../members/members.ts";
 import { readSavedCluster, type SavedCluster } from "../members/saved-cluster.ts";
 import { LAST_PORT_BASE, PEER, portIn } from "../ports.ts";
 import type { Certificates, ClientPortTls } from "../tls.ts";
 import { type NamedFile, readAuthorities, readIdentity, readRevocationLists } from "./certificates.ts";
 import { checkExposure } from "./exposure.ts";
-import { checkIndependent, independenceOf } from "./independence.ts";
+import { checkIndependent, independenceOf, isChainNode } from "./independence.ts";
 import { keptFile, type KeptSettings, NOTHING_KEPT, readKept, withKept } from "./kept-settings.ts";
 import { checkNames, checkTimes, type Resolved, resolveSettings, type Sources } from "./resolve.ts";
 import { kebab, type NodeSettings, nodeTable, portSetting, portTable } from "./table.ts";
@@ -103,6 +104,8 @@ export function nodeSettings(
   refuseIncomplete(dataDir);
   const saved = readSavedCluster(dataDir);
   const independence = independenceOf(values.services, sources);
+  const services = given("services") ? values.services : (saved?.services ?? values.services);
+  checkChainPlace(dataDir, services, isChainNode(values.services, sources));
   if (independence !== undefined) checkIndependent(independence, resolved, sources, saved);
   // A founder that has its data needs no `--join`, and must not wait for an answer: after a power cut, all members
   // would wait for each other. It also remembers the other founders, so its `--cluster` is free to list the present
