@@ -14,7 +14,7 @@ import { LevelStore } from "./storage/level-store.ts";
 import type { Store } from "./storage/store.ts";
 import { GUARD_PREFIX } from "./sync/signing-guard.ts";
 
-/** A founder of a cluster that ran its chain without `--validators`, and so derived the keys from the founders' names. */
+/** A founder of a cluster that ran its chain without `--validators`, and so derived the keys from their names. */
 export interface DerivedValidator {
   readonly name: string;
   readonly address: string;
@@ -54,7 +54,7 @@ export function checkLocalChain(dataDir: string, given: EthereumSettings, names:
   });
 }
 
-/** Makes a validator wait before it signs, as on a new disk, because its record of what it has signed may be outdated. */
+/** Makes a validator wait before it signs, as on a new disk, because its record of its signatures may be outdated. */
 export function forgetSigning(dataDir: string): Promise<void> {
   return withStore(chainDirectory(dataDir), async (store) => {
     const guards = await store.keys({ gte: `${GUARD_PREFIX}0x`, lt: `${GUARD_PREFIX}0y`, limit: Infinity });

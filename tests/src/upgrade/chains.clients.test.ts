@@ -15,7 +15,7 @@ import type * as Level from "classic-level";
 import { withChain } from "./chains-cluster.ts";
 import { goesOn, nodeIn, resume, rpc, standing, succeeds, vote, write } from "./chains-content.ts";
 
-/** A chain with one validator. It lists no peers, because the first release took no keys there under every consensus. */
+/** A chain with one validator. It has no `--peers`, in which the first release sometimes refused keys. */
 function soleValidator(kind: string, release: Release): ClusterOptions {
   const options = chainBy(kind, { names: ["n1"], program: release.command });
   const flagsOf: ClusterOptions["flagsOf"] = (name, cluster) => {
