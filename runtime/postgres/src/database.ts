@@ -28,9 +28,9 @@ import { messageOf } from "@quorate/kernel";
 
 import type { Server } from "./address.ts";
 import { Connection, loadDriver, type Wait } from "./connection.ts";
-import { loginFailure, queryFailure, sqlStateOf } from "./failures.ts";
+import { loginFailure, needsTables, queryFailure, sqlStateOf } from "./failures.ts";
 import { Pool, type PoolSize } from "./pool.ts";
-import { firstUseStatement, OUTDATED, schemaAdvice, type Tables } from "./tables.ts";
+import { firstUseStatement, schemaAdvice, type Tables } from "./tables.ts";
 import { Semaphore } from "./semaphore.ts";
 
 export interface QueryOptions extends Pick<RunOptions, "effect" | "isBackground" | "signal"> {
@@ -88,8 +88,6 @@ const CANCEL_GRACE_MS = 1000;
  */
 const HEARTBEAT_MS = 30_000;
 const PROBE_WAIT = { timeoutMs: 10_000, isBackground: true };
-/** The SQLSTATEs of a missing schema, table or function, and of tables that need an upgrade. */
-const MISSING_TABLES = new Set(["3F000", "42P01", "42883", OUTDATED]);
 const NO_PRIVILEGE = "42501";
 const CANCELLED = "57014";
 
@@ -277,7 +275,7 @@ export class Database {
     };
     try {
       return await run().catch(async (error: unknown) => {
-        if (this.hasSeenTables || !MISSING_TABLES.has(sqlStateOf(error))) throw error;
+        if (this.hasSeenTables || !needsTables(error)) throw error;
         await connection.query(`${SET_TRANSACTION}; ${firstUseStatement(this.tables)}`, wait);
         return run();
       });
@@ -299,7 +297,7 @@ export class Database {
       const advice = schemaAdvice(this.tables.part, `postgres://ADMIN@${endpoint}/${database}`, user);
       return new QuorateError("refused", `${advice} (${messageOf(error)})`);
     }
-    if (MISSING_TABLES.has(sqlStateOf(error))) {
+    if (needsTables(error)) {
       const remedy = `unless a restore is under way, run quorate schema ${this.tables.part} URL --apply`;
       const reason = `Quorate's tables have disappeared or were replaced: ${remedy} (${messageOf(error)})`;
       return new NodeFailure("rejected", `PostgreSQL at ${endpoint}: ${reason}`);

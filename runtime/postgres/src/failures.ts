@@ -3,6 +3,8 @@
 import { NodeFailure, QuorateError } from "@quorate/calls";
 import { isError, messageOf } from "@quorate/kernel";
 
+import { OUTDATED } from "./tables.ts";
+
 /**
  * The transaction was rolled back because of others: a serialization failure, a deadlock, a lock timeout or a
  * cancellation.
@@ -23,6 +25,16 @@ const DENIED_TEXT = /authentication failed|no such (user|database)|password must
 const NO_FILE = /: E[A-Z]+: .*, open '/;
 /** TLS fails in a way that a retry does not change. Another server may have a valid certificate, though. */
 const UNTRUSTED = /certificate|does not support SSL/;
+
+/** The SQLSTATEs of a missing schema, table or function, and of tables that need an upgrade. */
+const MISSING_TABLES = new Set(["3F000", "42P01", "42883", OUTDATED]);
+/** The functions of the first release report an outdated version with this text, and have no SQLSTATE for it. */
+const OUTDATED_TEXT = /^the tables in \w+ have version 1, but this release of Quorate needs version/;
+
+/** Whether a statement has failed because a part's tables have yet to be created or upgraded. */
+export function needsTables(error: unknown): boolean {
+  return MISSING_TABLES.has(sqlStateOf(error)) || OUTDATED_TEXT.test(messageOf(error));
+}
 
 /** Returns the SQLSTATE of an error that a server has sent, and an empty text for any other error. */
 export function sqlStateOf(error: unknown): string {
