@@ -5,6 +5,7 @@
 
 import { callChecks, FUNCTION_SETTINGS, statementsIn, type Tables } from "@quorate/postgres";
 
+import { firstReleaseUpgrade } from "./first-release.ts";
 import { ANSWER_BYTES, BACKLOG_NAMES, INSTANCE_MS, LARGE_BYTES, TRIM_MS } from "./table.ts";
 
 export const SCHEMA = "quorate_documents";
@@ -234,6 +235,7 @@ export const DOCUMENT_TABLES: Tables = {
   // The version also covers commands, snapshots and the messages between instances. Instances of versions N - 1 and N
   // share the tables, and must apply the log alike. So never change a command, and add a format in two steps: version N
   // reads it, and only N + 1 writes it.
-  version: 1,
-  statements: [...TABLES, ...FUNCTIONS],
+  version: 2,
+  // The first release's tables are recognised by its functions, so those are replaced last.
+  statements: [...TABLES, firstReleaseUpgrade(SCHEMA, WRITING), ...FUNCTIONS],
 };

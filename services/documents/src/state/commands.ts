@@ -97,6 +97,11 @@ export type Overwrite =
 /** The commands that an `awaited` command can wrap, in order to give the hooks a context. */
 export type AwaitedCommand =
   | Overwrite
+  /**
+   * A deletion in the log of the first release, which nobody writes any more (see log/first-release.ts). It fails for a
+   * document without content, and the next edit creates the document again.
+   */
+  | { readonly type: "erase"; readonly name: string }
   /** Keeps the current state as a version and merges the update, unless another restore or a deletion came first. */
   | ({ readonly type: "restore" } & Restore);
 
@@ -150,6 +155,7 @@ const load = option(union<Load>({ row: [0, unloads], nothing: [2, unloads] }));
 const AWAITED_COMMANDS = {
   delete: [2, { name: text }],
   deleteDamaged: [10, { name: text }],
+  erase: [23, { name: text }],
   replace: [18, { name: text, restores: uint, update: bytes }],
   restore: [5, { name: text, versionMs: uint, restores: uint, update: bytes }],
 } as const;
@@ -169,6 +175,11 @@ const COMMANDS = {
   unload: [16, { name: text }],
   awaited: [19, { command: union<AwaitedCommand>(AWAITED_COMMANDS), context: option(text) }],
 } as const;
+
+/** Returns the first byte of a command's encoding. */
+export function tagOf(type: DocumentCommand["type"]): number {
+  return COMMANDS[type][0];
+}
 
 export const commandCodec: Codec<DocumentCommand> = union<DocumentCommand>(COMMANDS);
 

@@ -33,7 +33,6 @@ import {
   type EditResult,
   isKnown,
   type Load,
-  type Overwrite,
   type Replace,
   type Restore,
   resultCodec,
@@ -427,6 +426,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     if (document?.isUnloaded === true) return UNLOADED;
     if (command.type === "delete" || command.type === "deleteDamaged") return this.delete(command, timeMs);
     if (document?.exists !== true) return refused("notFound", `there is no document ${command.name}`);
+    if (command.type === "erase") return this.delete(command, timeMs);
     this.capture(document);
     this.opened.open(document);
     if (command.type === "restore") return this.restore(document, command, timeMs);
@@ -435,14 +435,17 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     return DONE;
   }
 
-  private delete({ type, name }: Exclude<Overwrite, { type: "replace" }>, timeMs: number): EditResult {
+  private delete(
+    { type, name }: Extract<Change, { type: "delete" | "deleteDamaged" | "erase" }>,
+    timeMs: number,
+  ): EditResult {
     const document = this.documents.get(name) ?? new StoredDocument(this.contents, name);
     this.documents.set(name, document);
     this.capture(document);
     if (type === "deleteDamaged") document.clear();
     this.opened.open(document);
     const update = document.delete(timeMs);
-    document.isDeleted = true;
+    document.isDeleted = type !== "erase";
     // A write of JSON that is under way holds only its difference from the content that we have just deleted. Raising
     // the count makes that write start again.
     document.restores++;
