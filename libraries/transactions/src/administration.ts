@@ -63,7 +63,21 @@ export class Administration {
         listing = { ...listing, problems: { ...listing.problems, [name]: messageOf(error) } };
       }
     }
-    return listing;
+    return this.withStranded(listing);
+  }
+
+  /** Adds the branches that recovery cannot end. What to do about each goes into its participant's problem. */
+  private withStranded(listing: Listing): Listing {
+    const [views, problems] = [new Map<TxId, TxView>(), { ...listing.problems }];
+    for (const participant of this.participants.names) {
+      for (const { tx, deadlineMs, reason } of this.directory.stranded.at(participant)) {
+        const branches = [...(views.get(tx)?.branches ?? []), { participant, state: "prepared" } as const];
+        views.set(tx, { tx, state: "undecidable", deadlineMs, branches });
+        const earlier = Object.hasOwn(problems, participant) ? `${problems[participant]}\n` : "";
+        problems[participant] = `${earlier}recovery cannot end ${tx}: ${reason}`;
+      }
+    }
+    return { transactions: [...listing.transactions, ...views.values()], problems };
   }
 
   /**

@@ -238,11 +238,14 @@ test("an administrator lists and resolves transactions, which another applicatio
 });
 
 test("one of the runs with an idempotency key commits, until the key is a day old", async (t) => {
-  for (const [participants, last] of [
-    [{ m, a }, a],
-    [{ a, m }, m],
-  ] as const) {
-    const keys = last === m ? "quorate_m.keys" : "quorate_tx.keys";
+  const tables = [
+    [a, "quorate_tx.keys"],
+    [m, "quorate_m.keys"],
+  ] as const;
+  for (const participants of [
+    { m, a },
+    { a, m },
+  ]) {
     const [before = 0] = await counts(m);
     const clients = Array.from({ length: 5 }, () => open(t, participants));
     const run = (index: number) => clients[index]!.commit(insertInto("m", "a"), { key: "invoice 7" });
@@ -251,9 +254,9 @@ test("one of the runs with an idempotency key commits, until the key is a day ol
     await Promise.all(clients.slice(0, 4).map((each) => each.close()));
     assert.equal(new Set(results.map(({ tx }) => tx)).size, 1);
     assert.deepEqual(await counts(m, a), [before + 1, before + 1]);
-    await sql(last, `UPDATE ${keys} SET at = at - INTERVAL '25' HOUR`);
+    for (const [url, keys] of tables) await sql(url, `UPDATE ${keys} SET at = at - INTERVAL '25' HOUR`);
     await run(4);
-    await until(async () => (await sql(last, `SELECT 1 FROM ${keys}`)).length === 0);
+    for (const [url, keys] of tables) await until(async () => (await sql(url, `SELECT 1 FROM ${keys}`)).length === 0);
   }
 });
 

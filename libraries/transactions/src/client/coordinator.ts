@@ -8,19 +8,27 @@
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
-import { branchId, DatabaseRecovery, parseTxId, RECOVERY_DEFAULTS, resolveOutcome } from "@quorate/commit/ledger";
+import {
+  branchId,
+  DatabaseRecovery,
+  type ParticipantHealth,
+  parseTxId,
+  RECOVERY_DEFAULTS,
+  resolveOutcome,
+} from "@quorate/commit/ledger";
 import { pause, QuorateError, waitFor } from "@quorate/calls";
 import type { Log } from "@quorate/net/log";
 
 import { type Connections, Directory } from "../participants/directory.ts";
 import type { Candidate } from "../participants/open.ts";
+import type { Branch } from "../participants/participant.ts";
 import { isTemporary } from "../participants/temporary.ts";
 import { logRecovery } from "../recovery-log.ts";
 import { backgroundTimers, ExpiringTimers, perform } from "../tasks.ts";
 import { within } from "../time.ts";
 import { LostCommit } from "./aborted.ts";
 import { DeadlockDetector } from "./deadlocks.ts";
-import { KeyTable } from "./key-table.ts";
+import { KeyTables } from "./key-tables.ts";
 import type { RunCounts, TransactionStats } from "./stats.ts";
 import type { Stop } from "./stop.ts";
 import { type Naming, newTxId, type Transaction } from "./transaction.ts";
@@ -49,7 +57,7 @@ export class Coordinator {
    */
   private readonly forRecovery: Connections;
   private readonly recovery: DatabaseRecovery;
-  private readonly keys: KeyTable;
+  private readonly keys: KeyTables;
   private readonly ticker: NodeJS.Timeout;
   private recovered = 0;
   private isClosed = false;
@@ -59,7 +67,7 @@ export class Coordinator {
     this.directory = directory;
     this.participants = directory.connect(connections, true);
     this.forRecovery = directory.connect(RECOVERY_CONNECTIONS, false);
-    this.keys = new KeyTable(this.participants, directory.databases.at(-1)!.name);
+    this.keys = new KeyTables(directory, this.participants);
     const readerOf = async (name: string) => {
       const database = await this.participants.get(name);
       return database?.type === "http" ? undefined : database?.waits;
@@ -87,7 +95,7 @@ export class Coordinator {
 
   /** What recovery in this process has done and seen. */
   recoveryStats(): Omit<TransactionStats, keyof RunCounts> {
-    const all = this.participants.names.map((name) => [name, this.recovery.healthOf(name)] as const);
+    const all = this.participants.names.map((name) => [name, this.healthOf(name)] as const);
     return {
       recovered: this.recovered,
       oldestInDoubtMs: Math.max(0, ...all.map(([, health]) => health.oldestInDoubtMs)),
@@ -95,14 +103,20 @@ export class Coordinator {
     };
   }
 
+  /** Adds the branches that recovery passes over to its view of a participant. */
+  private healthOf(name: string): ParticipantHealth {
+    const [health, stranded] = [this.recovery.healthOf(name), this.directory.stranded.at(name)];
+    return {
+      ...health,
+      inDoubt: health.inDoubt + stranded.filter(({ isHidden }) => isHidden).length,
+      oldestInDoubtMs: Math.max(health.oldestInDoubtMs, ...stranded.map(({ deadlineMs }) => Date.now() - deadlineMs)),
+      undecidable: health.undecidable + stranded.length,
+    };
+  }
+
   /** Returns the transaction that has committed with the plan's idempotency key, if any. */
-  async committedWith({ key, deadlineMs, stop: { signal } }: Plan): Promise<TxId | undefined> {
-    try {
-      return await within(deadlineMs, waitFor(this.keys.committedWith(key), { signal }, "no answer"));
-    } catch (error) {
-      if (!this.directory.forgetAfter(error, this.keys.name)) throw error;
-      return within(deadlineMs, waitFor(this.keys.committedWith(key), { signal }, "no answer"));
-    }
+  committedWith({ key, deadlineMs, stop: { signal } }: Plan): Promise<TxId | undefined> {
+    return within(deadlineMs, waitFor(this.keys.committedWith(key), { signal }, "no answer"));
   }
 
   /**
@@ -112,18 +126,22 @@ export class Coordinator {
    */
   name(used: readonly string[], plan: Plan): Naming | Promise<Naming> {
     const { key, deadlineMs, stop } = plan;
-    // The last configured database stores the idempotency keys, so it decides a run that has a key or uses only
-    // services.
-    const decider = (key === "" ? used.at(-1) : undefined) ?? this.keys.name;
+    // A run with a key writes in all databases, so the last of all decides it. That one also decides a run that uses
+    // only services.
+    const decider = (key === "" ? used.at(-1) : undefined) ?? this.directory.databases.at(-1)!.name;
     const known = this.directory.known(decider);
     if (known !== undefined) return { id: newTxId(known.ledger, Date.now() + deadlineMs - performance.now()), decider };
     const checked = waitFor(this.directory.check(decider), { signal: stop.signal }, "no answer");
     return within(deadlineMs, checked).then(() => this.name(used, plan));
   }
 
-  /** Runs after the application's work, while the branches still accept queries. */
-  afterWork(tx: Transaction, { key }: Plan): Promise<void> | undefined {
-    if (key !== "") return this.keys.insert(tx, key, branchId(tx.id, tx.decider)).then(() => this.checkDecider(tx));
+  /**
+   * Runs after the application's work, while the branches still accept queries.
+   * @param readOnly - Receives the read-only branches that it takes out of the commit.
+   */
+  afterWork(tx: Transaction, { key }: Plan, readOnly: Branch[]): Promise<void> | undefined {
+    if (key !== "")
+      return this.keys.insert(tx, key, branchId(tx.id, tx.decider), readOnly).then(() => this.checkDecider(tx));
     this.checkDecider(tx);
     return undefined;
   }

@@ -11,7 +11,7 @@ import { messageOf, type OptionNames, shownValue } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 
 import type { OptionsOf } from "../enlist/orm.ts";
-import { type Branch, type BranchLimits, ParticipantError } from "../participants/participant.ts";
+import { type Branch, type BranchLimits, hasCause, ParticipantError } from "../participants/participant.ts";
 import { isTemporary, Yielded } from "../participants/temporary.ts";
 import { perform } from "../tasks.ts";
 import { TimeLimit } from "../time.ts";
@@ -62,8 +62,8 @@ export interface TransactionRunOptions {
    */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Idempotency key: of all runs with the same key within a day, at most one commits. The last
-   * database in `participants` stores the keys.
+   * Idempotency key: of all runs with the same key within a day, at most one commits. The run stores its key in
+   * every database of `participants`, even in those that it does not use.
    */
   readonly key?: string | undefined;
   /**
@@ -103,8 +103,13 @@ interface Progress {
 }
 
 export const TIMEOUT_MS = 10_000;
-/** Timeout of the query for an idempotency key after a failed attempt. */
+/** Timeout of the query for an idempotency key after a failed attempt, unless that has met a rival. */
 const KEY_MS = 1000;
+/**
+ * The errors of an insert whose key another run has taken. If several runs wait for one key, MariaDB may report a
+ * deadlock to some.
+ */
+const RIVALRY = ["23505", "ER_DUP_ENTRY", "ER_LOCK_DEADLOCK"];
 /** How long an attempt that has not committed waits for the ORMs to run their rollback hooks. */
 const HOOKS_MS = 1000;
 const LONGEST_PAUSE_MS = 500;
@@ -213,7 +218,7 @@ export class Run<T> {
         signal.throwIfAborted();
         // A concurrent call with the same idempotency key may have committed first, and its changes may have caused
         // this error. If so, return that call's result.
-        const endMs = Math.min(deadlineMs, performance.now() + KEY_MS);
+        const endMs = hasCause(error, ...RIVALRY) ? deadlineMs : Math.min(deadlineMs, performance.now() + KEY_MS);
         const other = progress.tx && (await this.earlierResult(endMs).catch(() => undefined));
         if (other !== undefined) return other;
         signal.throwIfAborted();
@@ -315,7 +320,7 @@ export class Run<T> {
   /** Runs the application's function and collects the votes. The attempt may be interrupted meanwhile. */
   private async allWork(tx: Transaction<T>, progress: Progress): Promise<T> {
     const value = await tx.perform();
-    const added = this.context.coordinator.afterWork(tx, this.plan);
+    const added = this.context.coordinator.afterWork(tx, this.plan, progress.readOnly);
     if (added !== undefined) await added;
     tx.checkOpen();
     tx.endWork();

@@ -13,7 +13,7 @@ import type { Database, DatabaseBranch } from "../participants/database-branch.t
 import type { Connections } from "../participants/directory.ts";
 import type { Link } from "../participants/link.ts";
 import type { OpenParticipant } from "../participants/open.ts";
-import { type Branch, type BranchLimits, ParticipantError } from "../participants/participant.ts";
+import { type Branch, type BranchLimits, hasCause, ParticipantError } from "../participants/participant.ts";
 import { isLockRefusal, isTemporary, Yielded } from "../participants/temporary.ts";
 import { deferred } from "../tasks.ts";
 import { ended, HOOK_ADVICE, type Waiting } from "./aborted.ts";
@@ -116,6 +116,8 @@ const YIELD_MS = 1000;
 /** How often each ORM may be flushed before we assume that their hooks will never stop making changes. */
 const MAX_FLUSHES = 10;
 const LATE_CHANGE = "nothing was committed: a hook has changed entities after the end of their transaction in";
+const READ_ONLY_SESSION =
+  "a run with a key needs a second branch beside a read-only one, and this session is read-only by default: make only the run's transaction read-only, with the option with";
 const NOT_COMMITTED = "the commit has not succeeded: see the result of run()";
 
 /** @internal */
@@ -252,6 +254,12 @@ export class Transaction<T = unknown> {
     if (isTemporary(error)) this.failedAt ??= name;
   }
 
+  /** Returns one of our own calls to a participant, and notes its failure. */
+  noted<Result>(name: string, call: Promise<Result>): Promise<Result> {
+    call.catch((error: unknown) => this.noteFailure(name, error, 0));
+    return call;
+  }
+
   checkOpen(): void {
     if (this.isClosed) throw ended();
   }
@@ -295,6 +303,25 @@ export class Transaction<T = unknown> {
     if (this.job.orms.some((each) => each.name === name)) await this.participant(name, type);
     // The cast is safe, because the participant's type has been checked.
     return branch as BranchOf<Of>;
+  }
+
+  /**
+   * Returns a branch in which we can write to our tables. If the ORM's is `READ ONLY`, a second branch takes its place.
+   * @param readOnly - Receives the ORM's branch in that case. The caller must end it.
+   */
+  async writableBranch(name: string, type: "postgres" | "mariadb", readOnly: Branch[]): Promise<DatabaseBranch> {
+    const isOwn = !this.branches.has(name);
+    const branch = await this.branch(name, type);
+    if (isOwn || (await branch.vote()) !== "unwritable") return branch;
+    this.checkOpen();
+    this.branches.delete(name);
+    readOnly.push(branch);
+    // The branch keeps its locks, which may guard the later databases. The last has none after it, so its branch can free
+    // its place in a pooler.
+    if (name === this.decider) await branch.settle("aborted");
+    return this.branch(name, type).catch((error: unknown) => {
+      throw hasCause(error, "ER_XAER_DUPID") ? new ParticipantError(name, READ_ONLY_SESSION, error) : error;
+    });
   }
 
   /** Begins a branch without an ORM. If `types` are given, the participant must have one of them. */
@@ -383,11 +410,6 @@ export class Transaction<T = unknown> {
     }
     // The cast is safe because of the check above.
     return participant as Extract<OpenParticipant, { type: Of }>;
-  }
-
-  private noted<Result>(name: string, call: Promise<Result>): Promise<Result> {
-    call.catch((error: unknown) => this.noteFailure(name, error, 0));
-    return call;
   }
 }
 

@@ -22,6 +22,7 @@ import { scopes, type WrappedPool } from "./pools.ts";
 const BEGIN = /^\s*(BEGIN|START TRANSACTION)\b/i;
 /** Matches a plain `COMMIT` or `ROLLBACK`. A tracer may have appended a comment. */
 const END = /^\s*(?:(COMMIT)|ROLLBACK)[\s;]*(?:\/\*[^*]*\*\/[\s;]*)?$/i;
+const SET_TRANSACTION = /^\s*SET TRANSACTION\b/i;
 const PLAIN: Route = { type: "plain" };
 const NO_BEGIN =
   "its ORM has begun no transaction on the enlisted pool: let openWith always begin a new one, as REQUIRES_NEW does, and enlist the pool that the ORM uses";
@@ -72,6 +73,8 @@ export class Enlistment implements WrapperOwner {
   private isAnswered = false;
   /** The number of the application's queries that have no result yet, not counting streams. */
   private queries = 0;
+  /** The `SET TRANSACTION` statements that the ORM has sent before its `BEGIN`. */
+  private preamble = "";
   private onVote: (() => void) | undefined;
 
   constructor(tx: Attempt, database: Database, adapter: Adapter<unknown, unknown>, pool: WrappedPool) {
@@ -130,6 +133,7 @@ export class Enlistment implements WrapperOwner {
       // If the attempt has failed while it waited for the pool, the ORM gets an ordinary transaction to roll back.
       const begins = this.wrapper === undefined && !tx.isClosed && BEGIN.test(sql);
       if (begins) return { type: "answered", answer: this.begin(wrapper, sql) };
+      if (SET_TRANSACTION.test(sql)) this.preamble += `${sql};`;
       return isStream ? PLAIN : { type: "watched", label: "", onEnd: (error) => error && this.onError(error) };
     }
     // The ORM's hooks may use the connection after the transaction. What is left of the application's function may not.
@@ -193,7 +197,7 @@ export class Enlistment implements WrapperOwner {
     this.wrapper = wrapper;
     this.branch = this.tx.addBranch(this.database, wrapper.link);
     try {
-      await this.branch.begin(sql);
+      await this.branch.begin(sql, this.preamble);
       this.isBeginning = false;
     } catch (error) {
       throw this.failWith(error);

@@ -99,8 +99,11 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
     return this.options.participant;
   }
 
-  /** @param sql - The statement with which the ORM would have begun its transaction. */
-  abstract begin(sql: string): Promise<void>;
+  /**
+   * @param sql - The statement with which the ORM would have begun its transaction.
+   * @param preamble - The `SET TRANSACTION` statements that the ORM has sent before that.
+   */
+  abstract begin(sql: string, preamble?: string): Promise<void>;
 
   /** Is called before each of the application's statements. Returns an error if the statement must not be sent. */
   abstract checkStatement(sql: string): Error | undefined;

@@ -15,6 +15,7 @@ import { type Candidate, type Openable, type OpenParticipant, typeOf } from "./o
 import { hasCause, NO_TABLE } from "./participant.ts";
 import { Participants } from "./participants.ts";
 import { checkedPassword, type PasswordFunction } from "./passwords.ts";
+import { StrandedBranches } from "./stranded-branches.ts";
 
 export interface ParticipantAddress {
   /**
@@ -86,7 +87,8 @@ export function candidatesOf(
 export class Directory {
   /** The databases, in the order of the configuration. */
   readonly databases: readonly Candidate[];
-  private readonly candidates: ReadonlyMap<string, Candidate>;
+  readonly stranded: StrandedBranches;
+  private readonly candidates: ReadonlyMap<string, Openable>;
   /** What is needed to connect to each participant. Once a participant is checked, its entry includes its identity. */
   private readonly openable: Map<string, Openable>;
   private readonly checked = new Map<string, Known>();
@@ -94,13 +96,18 @@ export class Directory {
   private readonly logger: Log | undefined;
   private readonly closing = new AbortController();
 
-  /** @param logger - Receives the warnings about each participant's settings. */
+  /** @param logger - Receives the warnings about each participant's settings, and its stranded branches. */
   constructor(candidates: readonly Candidate[], logger?: Log) {
     this.logger = logger;
     // Each running check listens to the signal, and Node would warn of a leak above ten.
     setMaxListeners(0, this.closing.signal);
-    this.databases = candidates.filter(({ type }) => type !== "http");
-    this.candidates = new Map(candidates.map((each) => [each.name, each]));
+    this.stranded = new StrandedBranches(logger);
+    const all = candidates.map((each): Openable => ({
+      ...each,
+      onListed: (names) => this.stranded.onListed(each, names),
+    }));
+    this.databases = all.filter(({ type }) => type !== "http");
+    this.candidates = new Map(all.map((each) => [each.name, each]));
     this.openable = new Map(this.candidates);
   }
 
@@ -161,7 +168,7 @@ export class Directory {
     await Promise.allSettled(this.checks.values());
   }
 
-  private async checkNow(candidate: Candidate): Promise<Known> {
+  private async checkNow(candidate: Openable): Promise<Known> {
     const { name } = candidate;
     try {
       const checked = await checkParticipant(candidate, candidate !== this.databases.at(-1), this.closing.signal);

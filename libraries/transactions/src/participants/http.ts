@@ -5,7 +5,7 @@
 
 import { isError, messageOf } from "@quorate/kernel";
 import type { Outcome, TxId } from "@quorate/commit";
-import { parseTxId } from "@quorate/commit/ledger";
+import { branchId, parseTxId } from "@quorate/commit/ledger";
 import * as v from "valibot";
 
 import { checkIdentity } from "./identity.ts";
@@ -42,6 +42,7 @@ export class HttpParticipant implements Participant {
   async inDoubt(): Promise<readonly TxId[]> {
     await this.identify();
     const txs = await this.list("in-doubt", {});
+    this.options.onListed?.(txs.map((tx) => branchId(tx, this.options.name)));
     return txs.filter((tx) => parseTxId(tx) !== undefined);
   }
 

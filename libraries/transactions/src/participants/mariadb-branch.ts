@@ -63,7 +63,7 @@ interface MariaDbBranchOptions extends BranchOptions, MariaDbSession {
 }
 
 export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
-  private readonly xid = xid(this.options.tx, this.options.participant);
+  private xid = xid(this.options.tx, this.options.participant);
   /**
    * Whether this is the deciding branch. Only there does the transaction's name lack the deciding database's suffix.
    */
@@ -77,7 +77,7 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
   private sessionId: Promise<string | undefined> | undefined;
   private notes: readonly string[] = [];
 
-  async begin(sql: string): Promise<void> {
+  async begin(sql: string, preamble: string = ""): Promise<void> {
     const { limits, checksSnapshots, schema } = this.options;
     const settings = {
       // After an XA transaction, our check of the commit needs autocommit, or it would leave a transaction open.
@@ -95,9 +95,10 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
       this.restore += `, ${name} = @quorate_${name}`;
     }
     // `XA START` lacks the options of `START TRANSACTION`, so other statements have their effect.
-    const modes = [limits.level && `ISOLATION LEVEL ${limits.level}`, /READ (ONLY|WRITE)/i.exec(sql)?.[0]].filter(
-      Boolean,
-    );
+    const access = /READ (ONLY|WRITE)/i.exec(`${sql}; ${preamble}`)?.[0];
+    const modes = [limits.level && `ISOLATION LEVEL ${limits.level}`, access].filter(Boolean);
+    // A read-only branch is never prepared. It leaves its name to the branch that stores the run's idempotency key.
+    if (access?.toUpperCase() === "READ ONLY") this.xid = xid(this.options.tx, `${this.participant} reads`);
     if (modes.length > 0) await this.activeLink().send(`SET TRANSACTION ${modes.join()}`);
     const start = this.decides ? ["START TRANSACTION", "SAVEPOINT quorate_branch"] : [`XA START ${this.xid}`];
     for (const request of this.together(set, ...start)) await this.activeLink().send(request);
@@ -165,7 +166,13 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
 
   write(sql: string): Promise<unknown> {
     this.hasWritten = this.isUsed = true;
-    return this.activeLink().send(sql);
+    return this.activeLink()
+      .send(sql)
+      .catch((error: unknown) => {
+        // A deadlock also removes the savepoint, which must not be taken for an implicit commit.
+        this.onResult(error);
+        throw error;
+      });
   }
 
   async claim(): Promise<void> {

@@ -42,7 +42,7 @@ import {
   withPassword,
 } from "./participant.ts";
 import { useMysqlPassword } from "./passwords.ts";
-import { mariaDbSchema, needsUpgrade, schemaError, schemaStatements } from "./schema.ts";
+import { mariaDbSchema, needsUpgrade, schemaError, schemaStatements, statementsFor } from "./schema.ts";
 
 /**
  * Finds a table that does not use InnoDB. The columns have aliases because MySQL would otherwise return their names in
@@ -110,6 +110,7 @@ export class MariaDbParticipant implements Participant, Database {
   /** The sessions that may run branches. */
   private readonly admitted = new WeakMap<object, MariaDbSession>();
   private readonly oldMarkers: OldMarkers;
+  private readonly onListed: ParticipantOptions["onListed"];
   private readonly queryMs: number;
   private readonly pool: Pool;
   private readonly cancelSession: (sessionLock: string) => Promise<void>;
@@ -126,6 +127,7 @@ export class MariaDbParticipant implements Participant, Database {
     this.name = name;
     this.identity = options.identity;
     this.queryMs = queryMs;
+    this.onListed = options.onListed;
     this.cancelSession = (sessionLock) => cancelInMariaDb(options, sessionLock);
     this.url = new URL(withPassword(url, password));
     this.hasPassword = this.url.password !== "" || options.newPassword !== undefined;
@@ -135,7 +137,7 @@ export class MariaDbParticipant implements Participant, Database {
       name: this.branches,
       literal: (text) => this.pool.escape(text),
       rows: (text) => this.rows(text),
-      remove: (branches) => this.remove(branches),
+      remove: (branches) => this.remove("branches", "branch", branches),
     });
     this.identityQuery = `SELECT concat(id, '@', database()) AS identity FROM ${this.schema}.identity`;
     this.pool = createPool({
@@ -174,14 +176,7 @@ export class MariaDbParticipant implements Participant, Database {
     const probe = `INSERT INTO ${branches} (branch, state)
       SELECT id, tx FROM ${schema}.identity, ${schema}.keys WHERE false`;
     // Look before creating, because `IF NOT EXISTS` needs the privilege to create tables even if they exist.
-    const [found] = await this.rows(`SELECT max(version) AS version FROM ${schema}.versions`).catch(
-      (error: unknown) => {
-        if (hasCause(error, ...NO_TABLE)) return [];
-        throw error;
-      },
-    );
-    if (needsUpgrade(this.name, schema, Number(found?.["version"] ?? 0)))
-      await this.execute(schemaStatements(this.url.href));
+    if (needsUpgrade(this.name, schema, await this.version())) await this.execute(schemaStatements(this.url.href));
     await this.rows(probe);
     const read = async () => (await this.rows<IdentityRow>(this.identityQuery))[0]?.identity;
     if ((await read()) === undefined) {
@@ -190,9 +185,18 @@ export class MariaDbParticipant implements Participant, Database {
     return (await read())!;
   }
 
-  /** Runs the statements of schema.ts. */
+  /** Returns the version of our tables, or 0 if there are none or they have no version yet. */
+  private async version(): Promise<number> {
+    const [found] = await this.rows(`SELECT max(version) AS version FROM ${this.schema}.versions`).catch(
+      (error: unknown) => (hasCause(error, ...NO_TABLE) ? [] : Promise.reject(error)),
+    );
+    return Number(found?.["version"] ?? 0);
+  }
+
+  /** Runs the statements of schema.ts. They cannot check the tables' version themselves, as those for PostgreSQL do. */
   async execute(statements: readonly string[]): Promise<void> {
-    for (const statement of statements) await this.rows(statement);
+    for (const statement of statementsFor(this.name, this.schema, await this.version(), statements))
+      await this.rows(statement);
   }
 
   async warnings(mayPrepare: boolean): Promise<readonly string[]> {
@@ -202,11 +206,12 @@ export class MariaDbParticipant implements Participant, Database {
 
   async inDoubt(): Promise<readonly TxId[]> {
     // An XA name has two parts: the transaction, then the participant.
-    return (await this.preparedBranches()).flatMap(({ data, gtrid_length: length }) => {
+    const branches = (await this.preparedBranches()).map(({ data, gtrid_length: length }) => {
       const name = data.toString("latin1");
-      const branch = branchId(name.slice(0, length), name.slice(length));
-      return txOfBranch(branch, this.name) ?? [];
+      return branchId(name.slice(0, length), name.slice(length));
     });
+    this.onListed?.(branches);
+    return branches.flatMap((branch) => txOfBranch(branch, this.name) ?? []);
   }
 
   async checkPrimary(): Promise<void> {
@@ -287,12 +292,13 @@ export class MariaDbParticipant implements Participant, Database {
   }
 
   /**
-   * Deletes marker rows one at a time by primary key. A single `DELETE` for all of them might scan the whole table. It
-   * locks every row that it examines, so it would then wait for the rows of prepared branches.
+   * Deletes rows from one of our tables by their primary key, if they meet a condition. It deletes them one at a time,
+   * because a single `DELETE` might scan the whole table. That locks every row that it examines, so it would wait for
+   * the rows of prepared branches.
    */
-  private async remove(branches: readonly string[]): Promise<void> {
-    const text = `DELETE FROM ${this.branches} WHERE branch = ?`;
-    const deletions = branches.map((branch): Statement => [text, [branch]]);
+  async remove(table: string, column: string, values: readonly string[], condition: string = "true"): Promise<void> {
+    const text = `DELETE FROM ${this.schema}.${table} WHERE ${column} = ? AND ${condition}`;
+    const deletions = values.map((value): Statement => [text, [value]]);
     // If the connection hangs, the server would keep the locks for hours, and later removals would wait for them.
     const limit: Statement = [`SET SESSION wait_timeout = ${seconds(this.queryMs)}`];
     await this.query([limit, ["BEGIN"], ...deletions, ["COMMIT"]]);

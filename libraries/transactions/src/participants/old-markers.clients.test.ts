@@ -23,6 +23,8 @@ function rowsOf(count: number, ageDays: number): string {
 
 /** Two old rows of a later version of Quorate, which must stay. */
 const LATER_FORM = rowsOf(2, 2).replaceAll("q.", "q2.");
+/** The old rows of an earlier release's cluster. They must stay, and must not keep the sweep from the rows after them. */
+const OF_CLUSTER = rowsOf(3000, 2).replaceAll("q.ledger00", "q.cluster");
 
 for (const type of ["postgres", "mariadb"] as const) {
   test(`in ${type}, a sweep removes the old rows and reads hardly any others`, async () => {
@@ -32,7 +34,11 @@ for (const type of ["postgres", "mariadb"] as const) {
     const options = { name: "shop", url: urlOf(type, "swept"), password: SERVERS[type].password, connections: 1 };
     const shop = type === "postgres" ? new PostgresParticipant(options) : new MariaDbParticipant(options);
     await shop.check();
-    await administer(type, "swept", `INSERT INTO ${table} VALUES ${rowsOf(OLD, 2)}, ${rowsOf(NEW, 0)}, ${LATER_FORM}`);
+    await administer(
+      type,
+      "swept",
+      `INSERT INTO ${table} VALUES ${rowsOf(OLD, 2)}, ${rowsOf(NEW, 0)}, ${LATER_FORM}, ${OF_CLUSTER}`,
+    );
     await administer(type, "swept", `ANALYZE ${type === "postgres" ? "" : "TABLE"} ${table}`);
     const reads = async (): Promise<number> => {
       if (type === "mariadb") {
@@ -51,6 +57,6 @@ for (const type of ["postgres", "mariadb"] as const) {
     // PostgreSQL publishes a session's counters with a delay.
     await until("the reads are counted", async () => (await reads()) - before >= OLD);
     assert.ok((await reads()) - before < NEW, `${(await reads()) - before} rows were read`);
-    assert.deepEqual(await first(`SELECT count(*) FROM ${table}`), [NEW + 2]);
+    assert.deepEqual(await first(`SELECT count(*) FROM ${table}`), [NEW + 2 + 3000]);
   });
 }

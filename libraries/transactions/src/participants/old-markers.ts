@@ -5,7 +5,7 @@
  */
 
 import type { TxId } from "@quorate/commit";
-import { branchId, txOfBranch } from "@quorate/commit/ledger";
+import { branchId, LEDGER_LENGTH, txOfBranch } from "@quorate/commit/ledger";
 
 export interface MarkerTable {
   readonly name: string;
@@ -58,7 +58,10 @@ export class OldMarkers {
     }
   }
 
-  /** Returns the beginnings `q.LEDGER.` of the table's keys. It jumps from each ledger to the next. */
+  /**
+   * Returns the beginnings `q.LEDGER.` of the table's keys. It jumps from each ledger to the next. It leaves out the
+   * shorter ids of an earlier release's clusters, because an operator may need their rows (see stranded-branches.ts).
+   */
   private async prefixes(): Promise<readonly string[]> {
     const { table } = this;
     const prefixes: string[] = [];
@@ -66,7 +69,7 @@ export class OldMarkers {
       const [row] = await table.rows(`SELECT min(branch) AS branch FROM ${table.name} WHERE branch > '${after}'`);
       const prefix = /^q\.\w+\./.exec(String(row?.["branch"]))?.[0];
       if (prefix === undefined) return prefixes;
-      prefixes.push(prefix);
+      if (prefix.length === "q..".length + LEDGER_LENGTH) prefixes.push(prefix);
       after = `${prefix}~`;
     }
   }

@@ -32,6 +32,7 @@ export interface Openable extends Candidate {
   /** The identity that the participant has reported in its check. Every connection is verified against it. */
   readonly identity?: string;
   readonly warn?: ParticipantOptions["warn"];
+  readonly onListed?: ParticipantOptions["onListed"];
 }
 
 interface ParticipantTypes {
@@ -70,7 +71,7 @@ export function typeOf(name: string, url: string): ParticipantType {
 
 /** @throws ParticipantError if the driver is missing or too old, or the password is missing. */
 export async function openParticipant(
-  { name, type, url, secret, newPassword, identity, warn }: Openable,
+  { name, type, url, secret, newPassword, identity, warn, onListed }: Openable,
   connections: number,
 ): Promise<OpenParticipant> {
   const current = followSecret(name, secret);
@@ -84,6 +85,7 @@ export async function openParticipant(
       newPassword,
       connections,
       warn,
+      onListed,
       get password() {
         return current();
       },

@@ -67,6 +67,8 @@ export interface ParticipantOptions {
   readonly queryMs?: number;
   /** Logs a warning about something that only the application's connections show. */
   readonly warn?: ((text: string) => void) | undefined;
+  /** Receives the names of all prepared branches whenever they are listed, including those that recovery ignores. */
+  readonly onListed?: ((branches: readonly string[]) => void) | undefined;
 }
 
 /** An error of a participant, with the remedy in its message. */

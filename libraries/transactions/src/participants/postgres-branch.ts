@@ -33,7 +33,7 @@ const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, min: 60_000
 const IN_FAILED_TRANSACTION = "25P02";
 
 export const PREPARED_OFF =
-  "prepared transactions are off, so it can write only as the last database that a run is using: list it last in participants, or run ALTER SYSTEM SET max_prepared_transactions = 100; there and restart that server";
+  "prepared transactions are off, so it can write only as the last database that a run is using, and a run with a key uses them all: list it last in participants, or run ALTER SYSTEM SET max_prepared_transactions = 100; there and restart that server";
 
 /** What a branch must know about its connection. */
 export interface PostgresSession {

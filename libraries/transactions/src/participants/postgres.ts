@@ -116,6 +116,7 @@ export class PostgresParticipant implements Participant, Database {
   private readonly owners = new Set<string>();
   /** Logs {@link SHARED_POOL}, and is undefined once it has. */
   private warn: ParticipantOptions["warn"];
+  private readonly onListed: ParticipantOptions["onListed"];
 
   constructor(options: ParticipantOptions) {
     const { name, url, connections, queryMs = QUERY_MS } = options;
@@ -125,14 +126,12 @@ export class PostgresParticipant implements Participant, Database {
     this.identity = options.identity;
     this.queryMs = queryMs;
     this.warn = options.warn;
+    this.onListed = options.onListed;
     this.oldMarkers = new OldMarkers(name, {
       name: "quorate_tx.branches",
       literal: (text) => pg.escapeLiteral(text),
       rows: (text) => this.rows(`${BY_KEY}; ${text}`),
-      remove: (branches) =>
-        this.rows(
-          `${BY_KEY}; DELETE FROM quorate_tx.branches WHERE branch IN (${branches.map(pg.escapeLiteral).join()})`,
-        ),
+      remove: (branches) => this.remove("branches", "branch", branches),
     });
     this.pool = new pg.Pool({
       // Use a subclass to give each new connection the current password. The driver's own way, a password function, is
@@ -197,6 +196,7 @@ export class PostgresParticipant implements Participant, Database {
       const { standby, gids } = rows[0]!;
       if (standby) throw new Error(REMEDIES["25006"]);
       client.release();
+      this.onListed?.(gids);
       return gids.flatMap((gid) => txOfBranch(gid, this.name) ?? []);
     } catch (error) {
       // Drop the connection, because a new one may reach the primary.
@@ -239,6 +239,12 @@ export class PostgresParticipant implements Participant, Database {
 
   forget(txs: readonly TxId[], ageMs: number): Promise<void> {
     return this.oldMarkers.forget(txs, ageMs);
+  }
+
+  /** Deletes rows from one of our tables by their primary key, if they meet a condition. */
+  async remove(table: string, column: string, values: readonly string[], condition: string = "true"): Promise<void> {
+    const list = values.map(pg.escapeLiteral).join();
+    await this.rows(`${BY_KEY}; DELETE FROM quorate_tx.${table} WHERE ${column} IN (${list}) AND ${condition}`);
   }
 
   async decide(tx: TxId): Promise<Outcome> {

@@ -8,7 +8,7 @@
  * - `identity` holds the database's identity (see identity.ts). It is a separate table because recovery must be able to
  *   connect while `branches` is locked. The first client inserts the row, so that two databases that ran the same
  *   migration still have different identities.
- * - `keys` holds the idempotency keys.
+ * - `keys` holds the idempotency keys. Each database has all of them (see key-tables.ts).
  * - `versions` lists the versions that the tables have reached, in MariaDB and MySQL only. In PostgreSQL, a function
  *   returns the version.
  */
@@ -69,6 +69,22 @@ export function needsUpgrade(participant: string, schema: string, found: number)
   if (found > 0 && Math.abs(found - version) > 1)
     throw new ParticipantError(participant, versionFault(schema, found, version));
   return found < version;
+}
+
+/**
+ * Returns those of a migration's statements that may run on this version in MariaDB or MySQL. As in PostgreSQL, the
+ * tables of the next version stay as they are, and only the privileges are granted.
+ * @throws ParticipantError if the version is later than that
+ */
+export function statementsFor(
+  participant: string,
+  schema: string,
+  found: number,
+  statements: readonly string[],
+): readonly string[] {
+  const { version } = TRANSACTION_TABLES;
+  if (found > version + 1) throw new ParticipantError(participant, versionFault(schema, found, version));
+  return found > version ? statements.filter((statement) => /^(\/\*!\d+ )?GRANT /.test(statement)) : statements;
 }
 
 function postgresStatements(): readonly string[] {
