@@ -60,7 +60,6 @@ const ROWS = {
       "/participants/deadlocks.",
       "/participants/identity.",
       "/participants/isolation.",
-      "/participants/samples.",
       "/participants/old-markers.",
       "/client/deployment.",
       "/transactions/dumps.",

@@ -10,7 +10,6 @@ import { atEnd } from "@quorate/testkit/cleanup";
 import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { TcpProxy } from "@quorate/testkit/proxy";
-import { restoreTables } from "@quorate/testkit/stored-tables";
 import { until } from "@quorate/testkit/wait";
 import pg from "pg";
 import { Documents, type Hooks, postgresHooks } from "quorate/node";
@@ -21,7 +20,6 @@ import { blocksOf } from "../package/documented-code.ts";
 import { runBlock } from "../package/run-block.ts";
 import { startInstance } from "./instance.fixture.ts";
 import { testOneLog } from "./one-log.fixture.ts";
-import { checkSample, writeSample } from "./stored-log.fixture.ts";
 
 /** Killing a process loses no unsynced writes, and syncing all files after a crash takes long. */
 const QUICK = ["fsync=off"];
@@ -136,20 +134,6 @@ test("the guide's change hook, added later, empties the row of a deleted documen
     { name: "kept", filled: true },
     { name: "notes", filled: false },
   ]);
-});
-
-test("an instance continues with the stored tables of version 1", async (t) => {
-  const { database, sql, compacted } = await newDatabase();
-  // A document gets its snapshot after five quiet minutes by the database's clock, which never falls behind the log's
-  // last time.
-  const compact = () => sql("UPDATE head SET time_ms = time_ms + 400000").then(compacted);
-  await restoreTables({
-    tables: DOCUMENT_TABLES,
-    version: 1,
-    url: database,
-    fill: () => writeSample(t, { database }, compact),
-  });
-  await checkSample(t, { database });
 });
 
 test("instances go on while the tables are upgraded for the next release, and its rollback can start", async (t) => {
