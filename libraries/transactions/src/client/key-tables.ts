@@ -17,8 +17,11 @@ import type { Branch } from "../participants/participant.ts";
 import type { PostgresParticipant } from "../participants/postgres.ts";
 import type { Transaction } from "./transaction.ts";
 
-/** Number of expired keys that one transaction deletes. */
-const SWEEP_BATCH = 1000;
+/**
+ * Number of expired keys that one transaction deletes. It is small, because MariaDB locks the gap of each key that
+ * another instance has just removed, and new keys in that gap wait for the whole batch.
+ */
+const SWEEP_BATCH = 100;
 const SWEEP_MS = 60_000;
 const IS_EXPIRED = "at < current_timestamp - INTERVAL '1' DAY";
 
