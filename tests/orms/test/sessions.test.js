@@ -126,7 +126,7 @@ test("a session keeps its role, settings and prepared statements, and gets none 
     await both(tx, id);
     assert.deepEqual((await tx.orders.query("SELECT current_user")).rows, [{ current_user: "web" }]);
   };
-  const all = [{ isolation: "serializable" }, {}, { key: "as web" }, { key: "as web", last: "orders" }];
+  const all = [{ isolation: "serializable" }, {}, { key: "as web" }, { key: "as web again", last: "orders" }];
   for (const [id, options] of all.entries()) {
     await assert.rejects(
       run((tx) => work(tx, id).then(fail), options),
