@@ -7,6 +7,7 @@ import { atEnd } from "@quorate/testkit/cleanup";
 import { TcpProxy } from "@quorate/testkit/proxy";
 import { CURRENT, FIRST_RELEASE, type Release, testOnReleases } from "@quorate/testkit/releases";
 import { until } from "@quorate/testkit/wait";
+import type * as Client from "quorate";
 import type { Lock, Quorate, Run } from "quorate";
 
 import { checkLaterVersion, sharedPostgres, SILENT, statementsOf, testVersionRises } from "./tables.fixture.ts";
@@ -21,7 +22,7 @@ const YEARLY = { cron: "0 4 1 1 *", timeZone: "Europe/Berlin" };
 const VERSION = "SELECT quorate_client.version()";
 
 function connect(t: TestContext, release: Release, url: string): Quorate {
-  const q = release.load<typeof import("quorate")>("quorate").connect(url, { logger: SILENT, timeoutMs: 30_000 });
+  const q = release.load<typeof Client>("quorate").connect(url, { logger: SILENT, timeoutMs: 30_000 });
   atEnd(t, () => q.close({ timeoutMs: 0 }));
   return q;
 }

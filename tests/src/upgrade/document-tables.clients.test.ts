@@ -6,6 +6,7 @@ import { test, type TestContext } from "node:test";
 import { atEnd } from "@quorate/testkit/cleanup";
 import { CURRENT, FIRST_RELEASE, LAST_RELEASE, type Release, testOnReleases } from "@quorate/testkit/releases";
 import { until } from "@quorate/testkit/wait";
+import type * as NodeEntry from "quorate/node";
 import type { DocumentChange, Documents, DocumentsOptions } from "quorate/node";
 import * as Y from "yjs";
 
@@ -40,7 +41,7 @@ function typed(text: string): Uint8Array {
 }
 
 async function start(t: TestContext, release: Release, options: DocumentsOptions): Promise<Documents> {
-  const node = release.load<typeof import("quorate/node")>("quorate/node");
+  const node = release.load<typeof NodeEntry>("quorate/node");
   const flags = { documentsChangeMs: 10 };
   const documents = await node.Documents.start({ logger: SILENT, timeoutMs: 30_000, flags, ...options });
   atEnd(t, () => documents.close({ timeoutMs: 0 }));

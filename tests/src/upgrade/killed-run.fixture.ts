@@ -6,6 +6,7 @@
 import net from "node:net";
 
 import { RELEASES } from "@quorate/testkit/releases";
+import type * as NodeEntry from "quorate/node";
 
 import { insertInto, openTransactions } from "./transactions.fixture.ts";
 
@@ -13,9 +14,14 @@ export interface KilledRun {
   readonly release: string;
   /** The databases' addresses by name. */
   readonly urls: Readonly<Record<string, string>>;
-  /** The item that the run inserts into each database. It is also the run's idempotency key, unless a cluster takes part. */
+  /**
+   * The item that the run inserts into each database. It is also the run's idempotency key, unless a cluster takes
+   * part.
+   */
   readonly item: string;
-  /** Whether the program dies after the decision to commit, or just before it. All other branches are prepared by then. */
+  /**
+   * Whether the program dies after the decision to commit, or just before it. All other branches are prepared by then.
+   */
   readonly isDecided: boolean;
   /** The first release's option that names the deciding database. */
   readonly decidedBy?: string | undefined;
@@ -39,7 +45,7 @@ if (dataDir !== undefined) {
   // The clock is an hour behind, so that the test need not wait for the transaction's deadline.
   const { now } = Date;
   Date.now = () => now() - 3_600_000;
-  const { Node } = release.load<typeof import("quorate/node")>("quorate/node");
+  const { Node } = release.load<typeof NodeEntry>("quorate/node");
   const node = new Node({ name: "n1", dataDir, services: ["transactions"] });
   await node.start();
   clientOptions = { endpoints: [node.address("http")], retry: true };

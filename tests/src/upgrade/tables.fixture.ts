@@ -6,6 +6,7 @@ import { after, before, test } from "node:test";
 
 import { postgresProgram, PostgresServer } from "@quorate/testkit/peers/postgres";
 import { CURRENT, LAST_RELEASE, type Release } from "@quorate/testkit/releases";
+import type * as Schema from "quorate/schema";
 import type { schemaStatements } from "quorate/schema";
 
 type Part = Parameters<typeof schemaStatements>[0];
@@ -32,7 +33,7 @@ export function sharedPostgres(): () => Promise<TestDatabase> {
 }
 
 export function statementsOf(release: Release, part: Part, url: string, grant?: string): readonly string[] {
-  return release.load<typeof import("quorate/schema")>("quorate/schema").schemaStatements(part, url, { grant });
+  return release.load<typeof Schema>("quorate/schema").schemaStatements(part, url, { grant });
 }
 
 /** Registers the test that a part's statements differ from the last release's only if their version is higher. */

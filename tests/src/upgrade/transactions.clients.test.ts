@@ -66,7 +66,7 @@ async function newDatabases() {
     inOrder: (order: string, suffix = ""): Urls =>
       Object.fromEntries(Array.from(order, (db) => [db + suffix, all[db]!])),
     /** Returns how often an item is in `a`, `b` and `m`. */
-    async counts(item: string): Promise<readonly number[]> {
+    counts: async (item: string): Promise<readonly number[]> => {
       const text = (table: string) => `SELECT count(*) AS n FROM ${table} WHERE item = '${item}'`;
       const [row] = await inMariaDb(text(`${name}.items`));
       return [await a.sql(text("items")), await b.sql(text("items")), row!["n"]].map(Number);
@@ -192,10 +192,11 @@ testOnReleases("commits and refusals keep their outcomes", async (release, t) =>
 
 test("branches that were begun through the first release's cluster stay prepared, and the operator is told how to end them", async (t) => {
   const { a, inOrder, counts, prepared } = await newDatabases();
+  const decided = { release: FIRST_RELEASE.name, isDecided: true };
   const runs = [
-    { urls: inOrder("am", "1"), item: "by the cluster" },
-    { urls: inOrder("amb", "2"), item: "by b", decidedBy: "b2" },
-  ].map((run) => ({ ...run, release: FIRST_RELEASE.name, isDecided: true, dataDir: temporaryDirectory(t) }));
+    { ...decided, dataDir: temporaryDirectory(t), urls: inOrder("am", "1"), item: "by the cluster" },
+    { ...decided, dataDir: temporaryDirectory(t), urls: inOrder("amb", "2"), item: "by b", decidedBy: "b2" },
+  ];
   await kill(t, runs);
   const errors: string[] = [];
   const logger = { ...SILENT, error: (_: unknown, text: string) => void errors.push(text) };

@@ -1,6 +1,9 @@
 /** Transactions of any release on plain pools, whose databases have the table `items`. */
 
 import type { Release } from "@quorate/testkit/releases";
+import type * as Pg from "pg";
+import type * as Mysql from "mysql2/promise";
+import type * as TransactionsEntry from "quorate/transactions";
 import type { Transactions } from "quorate/transactions";
 
 import { SILENT } from "./tables.fixture.ts";
@@ -21,13 +24,13 @@ export function openTransactions(
   options: object = {},
   secret: string = "",
 ): Opened {
-  const own = release.load<typeof import("quorate/transactions")>("quorate/transactions");
+  const own = release.load<typeof TransactionsEntry>("quorate/transactions");
   const pools: { end(): Promise<void> }[] = [];
   const kept = <Pool extends (typeof pools)[number]>(pool: Pool): Pool => (pools.push(pool), pool);
   const ormAt = (url: string) =>
     url.startsWith("postgres")
-      ? own.fromPg(kept(new (release.load<typeof import("pg")>("pg").Pool)({ connectionString: url })))
-      : own.fromMysql2(kept(release.load<typeof import("mysql2/promise")>("mysql2/promise").createPool(url)));
+      ? own.fromPg(kept(new (release.load<typeof Pg>("pg").Pool)({ connectionString: url })))
+      : own.fromMysql2(kept(release.load<typeof Mysql>("mysql2/promise").createPool(url)));
   const participants = Object.fromEntries(
     Object.entries(urls).map(([name, url]) => [name, { url, secret, orm: ormAt(url) }]),
   );

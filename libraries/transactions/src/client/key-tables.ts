@@ -2,9 +2,9 @@
  * Idempotency keys. A transaction inserts its key into a table of every database, like a row of the application, so the
  * primary keys let only one of them commit. Keys are removed after a day.
  *
- * One database would be cheaper, but all instances would have to agree on it, and they do not while a deployment changes
- * the list of participants. With a key in every database, two runs collide if they have any database in common. That
- * includes the runs of earlier releases, which use the table of only one.
+ * One database would be cheaper, but all instances would have to agree on it, and they do not while a deployment
+ * changes the list of participants. With a key in every database, two runs collide if they have any database in common.
+ * That includes the runs of earlier releases, which use the table of only one.
  */
 
 import { createHash } from "node:crypto";
@@ -102,7 +102,8 @@ export class KeyTables {
       this.sweepMs.set(name, performance.now() + SWEEP_MS);
       const old = (await database.rows(expired)).map((row) => String(row["digest"]));
       count = old.length;
-      // Check the age again, because another instance may have removed a key meanwhile, and a run may have used it anew.
+      // Check the age again, because another instance may have removed a key meanwhile, and a run may have used it
+      // anew.
       if (count > 0) await database.remove("keys", "digest", old, IS_EXPIRED);
     }
   }

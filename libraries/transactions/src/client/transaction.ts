@@ -316,8 +316,8 @@ export class Transaction<T = unknown> {
     this.checkOpen();
     this.branches.delete(name);
     readOnly.push(branch);
-    // The branch keeps its locks, which may guard the later databases. The last has none after it, so its branch can free
-    // its place in a pooler.
+    // The branch keeps its locks, which may guard the later databases. The last has none after it, so its branch can
+    // free its place in a pooler.
     if (name === this.decider) await branch.settle("aborted");
     return this.branch(name, type).catch((error: unknown) => {
       throw hasCause(error, "ER_XAER_DUPID") ? new ParticipantError(name, READ_ONLY_SESSION, error) : error;

@@ -23,7 +23,9 @@ function rowsOf(count: number, ageDays: number): string {
 
 /** Two old rows of a later version of Quorate, which must stay. */
 const LATER_FORM = rowsOf(2, 2).replaceAll("q.", "q2.");
-/** The old rows of an earlier release's cluster. They must stay, and must not keep the sweep from the rows after them. */
+/**
+ * The old rows of an earlier release's cluster. They must stay, and must not keep the sweep from the rows after them.
+ */
 const OF_CLUSTER = rowsOf(3000, 2).replaceAll("q.ledger00", "q.cluster");
 
 for (const type of ["postgres", "mariadb"] as const) {

@@ -2,10 +2,10 @@
  * Finds the prepared branches of an earlier release that recovery cannot end. It would pass over them in silence while
  * they keep their locks, so this tells the operator what to do. There are two kinds:
  *
- * - A transaction that was begun through a cluster's `transactions` service has the cluster's id in its name. That id is
- *   shorter than a database's, and leads to no decision that we could trust.
- * - A deciding branch in MariaDB used to end with `XA COMMIT … ONE PHASE`, which a crash of the server can turn back into
- *   a prepared branch. Its name lacks a deciding database.
+ * - A transaction that was begun through a cluster's `transactions` service has the cluster's id in its name. That id
+ *   is shorter than a database's, and leads to no decision that we could trust.
+ * - A deciding branch in MariaDB used to end with `XA COMMIT … ONE PHASE`, which a crash of the server can turn back
+ *   into a prepared branch. Its name lacks a deciding database.
  */
 
 import { LEDGER_LENGTH } from "@quorate/commit/ledger";

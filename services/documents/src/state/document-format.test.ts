@@ -14,5 +14,5 @@ test("a snapshot of the first release is read, unless it is damaged", () => {
   // That release wrote no format. Without a document, the rest is the same.
   const packed = packDocument({ document: undefined, lastChange: 7 }).slice(1);
   assert.equal(unpackDocument(packed)?.lastChange, 7);
-  assert.equal(unpackDocument(packed.with(-1, 8)), undefined);
+  assert.equal(unpackDocument(packed.with(packed.length - 1, 8)), undefined);
 });
