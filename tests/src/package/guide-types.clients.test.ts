@@ -9,15 +9,12 @@ import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 
-import { peerFile } from "@quorate/testkit/peers/installed";
 import { parseSync, Visitor } from "oxc-parser";
 
+import { compile, type Source } from "./compile.ts";
 import { blocksOf } from "./documented-code.ts";
-import { COMPILER_OPTIONS, type GuideModule, modulesOf, PAGES } from "./guide-modules.ts";
+import { modulesOf, PAGES } from "./guide-modules.ts";
 import { InstalledPackage, ROOT } from "./installed-package.ts";
-import { linkImports } from "./run-block.ts";
-
-type Source = Pick<GuideModule, "file" | "source">;
 
 const MODULES = PAGES.flatMap(modulesOf);
 /** The paths of all files in `examples`, without those that Git ignores, such as installed packages and bundles. */
@@ -30,8 +27,6 @@ const EXAMPLES = EXAMPLE_FILES.filter((file) => file.endsWith(".ts")).map(read);
  * Everything that is compiled. The test of the ORMs' types is here because it needs the same packages as the guides.
  */
 const SOURCES: readonly Source[] = [...MODULES, ...EXAMPLES, read("tests/orms/types.ts")];
-/** The code of TypeScript's error for syntax that Node cannot strip. */
-const NOT_ERASABLE = "TS1294";
 /** Matches the error for an export whose inferred type another package keeps private. */
 const FOREIGN_TYPE = /TS2883.*node_modules\/(abstract-level|viem|socket\.io)\//;
 
@@ -39,31 +34,15 @@ test("every block compiles strictly in the context of its page, and so does ever
   const installed = new InstalledPackage();
   t.after(() => installed.remove());
   await installed.install();
-  const files = SOURCES.map(({ file, source }) => installed.write(file, source));
-  // An example with a package.json is compiled against its own dependencies, which the peer of the same name has
-  // installed.
-  for (const manifest of EXAMPLE_FILES.filter((file) => file.endsWith("/package.json"))) {
-    // The NestJS shop shares the guides' packages, because the types of two copies of TypeORM do not match.
-    if (manifest.includes("nestjs")) continue;
-    const folder = path.join(installed.directory, path.dirname(manifest));
-    fs.symlinkSync(peerFile(path.basename(folder), "node_modules"), path.join(folder, "node_modules"));
-  }
-  installed.write("tsconfig.json", JSON.stringify({ compilerOptions: COMPILER_OPTIONS, files }));
-  linkImports(installed.directory, SOURCES.map(({ source }) => source).join("\n"));
-  const { status, stdout } = await installed.shell(`node ${ROOT}/node_modules/typescript/bin/tsc --pretty false`);
-  const errors = stdout.split(/^(?=\S)/m).flatMap((error) => {
-    const [, file, line, text = ""] = /^(\S+)\((\d+),\d+\): (.*)/s.exec(error) ?? [];
-    const source = SOURCES.find((each) => each.file === file)?.source ?? "";
-    // NestJS needs the compiler for its decorators, so its classes may have parameter properties as well.
-    if (text.includes(NOT_ERASABLE) && /^\s*@\w+\(/m.test(source)) return [];
+  const projects = EXAMPLE_FILES.filter((file) => file.endsWith("/package.json")).map((file) => path.dirname(file));
+  const errors = (await compile(installed, SOURCES, projects)).flatMap(({ file, line, text, whole }) => {
     const module = MODULES.find((each) => each.file === file);
-    if (module === undefined) return error;
+    if (module === undefined) return whole;
     // Only this test exports those values, to pass them on to the later blocks of their page.
     if (FOREIGN_TYPE.test(text)) return [];
-    return `${module.page}:${module.block.line + Number(line) - 1}: ${text}`;
+    return `${module.page}:${module.block.line + line - 1}: ${text}`;
   });
   assert.equal(errors.join(""), "");
-  assert.ok(status === 0 || stdout !== "", "the compiler has run");
 });
 
 test("no block or example gets past the compiler with any, a cast or a non-null assertion", () => {
