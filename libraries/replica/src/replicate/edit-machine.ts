@@ -14,7 +14,7 @@ import { fromJson, toJson } from "./json/stored.ts";
 
 /**
  * The version of the format of log entries and snapshots. It has nothing to do with the version of the application's
- * state.
+ * state. Format 0 has no field for its number, and no migrations. Apart from that it is the same.
  */
 const FORMAT = 1;
 
@@ -177,7 +177,7 @@ export class EditMachine implements Machine<string, boolean> {
     for await (const piece of pieces) sink.write(piece);
     sink.finish();
     // The casts are safe because the sink has read what `snapshot` wrote.
-    const { id, root, receipts, migration } = checkFormat(sink.value) as Snapshot;
+    const { id, root, receipts, migration = null } = checkFormat(sink.value) as Snapshot;
     this.head = {
       id,
       root,
@@ -190,8 +190,8 @@ export class EditMachine implements Machine<string, boolean> {
 
 function checkFormat(stored: unknown): unknown {
   const { format = 0 } = Object(stored);
-  if (format === FORMAT) return stored;
-  throw new Error(`its data has format ${format}, but this release of Quorate reads only format ${FORMAT}`);
+  if (format <= FORMAT) return stored;
+  throw new Error(`its data has format ${format}, which a later release of Quorate wrote: use that release`);
 }
 
 /**
@@ -203,7 +203,7 @@ type Snapshot = {
   readonly id: string;
   readonly root: Root;
   readonly receipts: string;
-  readonly migration: unknown;
+  readonly migration?: unknown;
 };
 
 function* piecesOf(source: JsonSource): Generator<Uint8Array> {
