@@ -33,6 +33,11 @@ export function servicesNamed(names: readonly string[]): readonly Service[] {
   return catalogue.filter(({ name }) => names.includes(name));
 }
 
+/** The service that stores its data under this id, if there is one. */
+export function serviceOfGroup(id: number): Service | undefined {
+  return catalogue.find(({ groupId, groupCount = 1 }) => id >= groupId && id < groupId + groupCount);
+}
+
 /** Whether one of these services has a replicated log, which needs a majority of the nodes. */
 export function needMajority(names: readonly string[]): boolean {
   return servicesNamed(names).some(({ engines }) => engines.length > 0);

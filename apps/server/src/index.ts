@@ -17,4 +17,5 @@ export type { Listeners } from "./listeners.ts";
 export { type CompleteSettings, nodeSettings } from "./settings/node-settings.ts";
 export { resolveSettings } from "./settings/resolve.ts";
 export { finalSettings, asTransientError } from "./members/cluster-settings.ts";
+export { FIRST_APPLICATION_ID } from "./unserved-data.ts";
 export { pauseServiceThreads } from "./threads/service-thread.ts";

@@ -40,6 +40,7 @@ import { Reporter } from "./status/report.ts";
 import { type Supervision, Supervisor } from "./supervision/supervisor.ts";
 import { prepareThread } from "./threads/service-thread.ts";
 import { type Certificates, clientCertificates, type ClientPortTls, memberRequestTls, portTls } from "./tls.ts";
+import { refusalOf } from "./unserved-data.ts";
 import { version } from "./version.ts";
 
 /** The `host:port` of each port by its name: `http`, `peer` and the services' ports. */
@@ -140,6 +141,8 @@ export class RunningNode {
       prepare: (definition, supervision) => this.prepare(definition, supervision),
       onServing: (addresses) => this.onServing(addresses),
       onEvent: (service, text) => this.history.add(service, text),
+      // A program that runs a service itself has no status page, so it must learn of the end in another way.
+      onHalted: (service, error) => options.ownServices?.[service] && options.onFatal(error),
     });
     this.members = new ClusterMembers({
       self: name,
@@ -368,6 +371,7 @@ export class RunningNode {
         return names.length > 0 && names.every((name) => this.services.get(name)?.isUnused?.() === true);
       },
       settings: sharedSettings(settings),
+      refusalOf: (unserved) => refusalOf(unserved, settings.given.services !== undefined),
       dataDir: settings.dataDir,
       logDir: settings.logDir,
       // Only whole files of the log can be deleted, so a short log needs small files.

@@ -1,8 +1,7 @@
 /**
  * The services that a node can run. After a change, `npm run generate` updates the manifests.
  *
- * The group ids 20 to 28 are reserved, because the disks and backups of earlier builds hold a transaction service
- * there.
+ * The group ids 20 to 28 are reserved: see unserved-data.ts.
  */
 
 export { chubby } from "@quorate/chubby/service";

@@ -197,7 +197,7 @@ export class LocalMember {
           if (!(cause instanceof MalformedInput)) throw cause;
           throw new QuorateError(
             "storage",
-            `the data in ${path} was written by another release (${cause.message})`,
+            `the data in ${path} was written by a later release (${cause.message}): use that release`,
             "never",
             { cause },
           );

@@ -45,6 +45,7 @@ export {
 export { readAdmissionState } from "./server/members/admission-file.ts";
 export { memberAddress } from "./core/membership.ts";
 export { type NodeOptions } from "./server/node-options.ts";
+export type { UnservedData } from "./server/process-table.ts";
 export { Node } from "./server/node.ts";
 export { type ProcessOptions } from "./core/hosted-process.ts";
 export { Channel, type Remote } from "./server/thread/channel.ts";

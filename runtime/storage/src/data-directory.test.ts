@@ -112,7 +112,7 @@ test("an unsupported format, a corrupt identity and a missing one have different
   fs.writeFileSync(format, "quorate data 3\n");
   writeSmallFile(identity, { of: "another release" });
   const earlier = await fault(() => DataDirectory.open({ path, ...OWNER }));
-  assert.match(earlier.message, /has format 3, but this version reads format 6: run the version that/);
+  assert.match(earlier.message, /has format 3, but this version reads format 6: start the build .* backup/);
   fs.writeFileSync(format, "quorate data 6\n");
   for (const text of ["", "{", "null", "[]", '{"seed":1}']) {
     for (const file of copiesOf(identity)) fs.writeFileSync(file, text);

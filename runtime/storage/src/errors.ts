@@ -93,8 +93,13 @@ function describe(fault: StorageFault): string {
       return `${fault.path} is not a data directory but contains "${fault.found}": choose an empty or a new directory`;
     case "nodesBelow":
       return `${fault.path} is not a data directory but contains the data of a node: choose ${fault.nodes.join(" or ")}, or a new directory for a node without data`;
-    case "unsupportedFormat":
-      return `${fault.path} has format ${fault.found}, but this version reads format ${fault.supported}: run the version that wrote it`;
+    case "unsupportedFormat": {
+      const remedy =
+        fault.found < fault.supported
+          ? "start the build that wrote it, take a backup, and restore that with this one"
+          : "run the later version that wrote it";
+      return `${fault.path} has format ${fault.found}, but this version reads format ${fault.supported}: ${remedy}`;
+    }
     case "corruptRecord":
       return (
         `${fault.path} is damaged at offset ${fault.offset}` +

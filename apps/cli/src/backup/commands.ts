@@ -91,6 +91,7 @@ export interface RestoreFlags extends NewClusterFlags {
   readonly cluster?: string;
   readonly clusterToken?: string;
   readonly bumpRevision?: string;
+  readonly keyspace?: string;
 }
 
 /**
@@ -109,13 +110,13 @@ export async function restore(file: string, flags: RestoreFlags, terminal: Termi
     const allowed = `one of the members of --cluster: ${founders.map((each) => each.name).join(", ")}`;
     throw new ServerError({ code: "setting", source: "--name", value: name, allowed });
   }
-  const { dataDir } = flags;
+  const { dataDir, keyspace } = flags;
   const token = given("clusterToken") ? values.clusterToken : undefined;
   // `quorate etcd` keeps its data in the subdirectory `member`. If this command creates that subdirectory, it gives it
   // the same owner as the parent directory.
   const isNewMember = path.basename(dataDir) === "member" && !fs.existsSync(dataDir);
   const source = file === "-" ? standardInput() : file;
-  const options = { file: source, dataDir, name, founders, clusterToken: token, bumpRevision };
+  const options = { file: source, dataDir, name, founders, clusterToken: token, bumpRevision, keyspace };
   const restored = await restoreMember({ ...options, progress: progressOn(terminal) }, (saved) =>
     checkRestore(saved, flags),
   );
@@ -133,6 +134,7 @@ export async function restore(file: string, flags: RestoreFlags, terminal: Termi
   const lines = [
     `${name} starts with the data that ${restored.cluster.node} saved at ${restored.cluster.created}`,
     ...restored.groups.map(described),
+    ...(restored.omitted.length > 0 ? [`Not restored, so keep the backup: ${restored.omitted.join(", ")}.`] : []),
     ...(lacksChain(restored) ? [NEW_CHAIN] : restored.hints),
     ...aboutRevisions(restored.hasRevision, bumpRevision, "restore every member again, into an empty directory,"),
     ...(restored.groups.some((group) => group.name === "ethereum") ? forChain : []),
@@ -226,7 +228,7 @@ export async function recover(flags: RecoverFlags, terminal: Terminal): Promise<
   if (kept === undefined) return EXIT.fine;
   const lines = [
     `${name} is now the only member of a new cluster. Start it with its previous command and settings (address, ports, certificates), as ${name} and with the data in ${dataDir}.`,
-    "Never start the other members with their old data: empty their directories, then add them as new members. Under quorate serve they need --join instead of --cluster, under quorate etcd --initial-cluster-state existing, and under quorate zookeeper only their zoo.cfg.",
+    "Never start the other members with their old data: give them new directories, then add them as new members. Under quorate serve they need --join instead of --cluster, under quorate etcd --initial-cluster-state existing, and under quorate zookeeper only their zoo.cfg.",
     `This member's old data is in ${kept}: delete it when the new cluster works.`,
   ];
   terminal.write(`${lines.join("\n")}\n`);

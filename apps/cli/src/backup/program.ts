@@ -38,6 +38,7 @@ Examples:
       "--cluster-token <text>",
       "token for the new cluster; needed to restore a backup twice with the same members",
     )
+    .option("--keyspace <name>", "for a backup of the former transactions service: the key space that becomes etcd's")
     .addHelpText(
       "after",
       `

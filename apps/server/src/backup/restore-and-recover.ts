@@ -16,6 +16,7 @@ import { catalogue, DEFAULT_SERVICES } from "../catalogue.ts";
 import { checkChainPlace } from "../chain/chain-place.ts";
 import { readSavedCluster, saveCluster } from "../members/saved-cluster.ts";
 import { readKept, saveKept } from "../settings/kept-settings.ts";
+import { FIRST_APPLICATION_ID, unknownGroup } from "../unserved-data.ts";
 import {
   type BackupSource,
   checkBackup,
@@ -35,6 +36,7 @@ import {
   swap,
 } from "./directory-swap.ts";
 import { groupKinds } from "./group-kinds.ts";
+import { checkGroups, chosenGroup, chosenGroups, chosenServices } from "./keyspaces.ts";
 import { keepsOwnData, restoringOwnData } from "./own-data.ts";
 
 export interface RestoreOptions {
@@ -51,6 +53,8 @@ export interface RestoreOptions {
    * All founders must use the same amount.
    */
   readonly bumpRevision: number;
+  /** For a backup with key spaces, the one that becomes etcd's. */
+  readonly keyspace?: string | undefined;
   readonly progress?: Progress;
 }
 
@@ -59,6 +63,8 @@ type Check = (backup: Pick<Restored, "cluster" | "groups">) => Promise<void>;
 export interface Restored {
   readonly cluster: SourceCluster;
   readonly groups: readonly SavedGroup[];
+  /** The names of the backup's groups that the new cluster does not get. */
+  readonly omitted: readonly string[];
   /** Whether the data includes etcd, whose revision `bumpRevision` raises. */
   readonly hasRevision: boolean;
   /** Sentences that tell the operator which settings the restored services need. */
@@ -71,7 +77,7 @@ export interface Restored {
  * @throws ServerError if the backup is damaged or the directory is not empty; StorageError.
  */
 export async function restore(options: RestoreOptions, check?: Check): Promise<Restored> {
-  const { file, dataDir, name, founders, bumpRevision, progress } = options;
+  const { file, dataDir, name, founders, bumpRevision, keyspace, progress } = options;
   const found = occupantsOf(dataDir);
   if (found.length > 0) {
     const member = path.join(dataDir, "member");
@@ -96,10 +102,11 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
   const names = founders.map((founder) => founder.name);
   const total = checked.groups.reduce((sum, { bytes }) => sum + bytes, 0);
   const backup = await readBackup(typeof file === "string" ? file : copy);
-  const saved = reporting(backup.groups, (bytes) => progress?.("written", bytes, total));
+  const saved = reporting(chosenGroups(backup.groups, keyspace), (bytes) => progress?.("written", bytes, total));
   const hints: string[] = [];
   const groups = bumpRevisions(restoringOwnData(saved, fresh, hints), bumpRevision);
-  const { id, services, accessFlags } = checked.cluster;
+  const { services, accessFlags } = checked.cluster;
+  const id = keyspace === undefined ? checked.cluster.id : `${checked.cluster.id}/${keyspace}`;
   const clusterToken = options.clusterToken ?? checked.cluster.clusterToken;
   // Two backups can agree in index and term, so only the id tells their states apart. A restore replaces no cluster,
   // because it may only be a copy beside the original.
@@ -108,7 +115,13 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
   fs.rmSync(copy, { force: true });
   saveKept(fresh, { accessFlags });
   const consensus = enginesOf(checked.groups);
-  saveCluster(fresh, { clusterToken, founders: names, members: founders, services, consensus });
+  saveCluster(fresh, {
+    clusterToken,
+    founders: names,
+    members: founders,
+    services: chosenServices(services, keyspace),
+    consensus,
+  });
   swap(dataDir);
   return { ...checked, hints, hasRevision };
 }
@@ -132,11 +145,14 @@ async function* copying(bytes: AsyncIterable<Uint8Array>, file: string): AsyncGe
  * @throws ServerError
  */
 async function planRestore(options: RestoreOptions, check: Check | undefined) {
-  const { file, bumpRevision } = options;
-  const checked = await checkBackup(file, options.progress);
-  const hasRevision = await hasRevisionIn(checked.groups, bumpRevision);
-  await check?.(checked);
-  return { checked, hasRevision };
+  const { file, bumpRevision, keyspace } = options;
+  const saved = await checkBackup(file, options.progress);
+  checkGroups(saved.groups, keyspace);
+  const groups = saved.groups.flatMap((group) => chosenGroup(group, keyspace) ?? []);
+  const omitted = saved.groups.filter((group) => chosenGroup(group, keyspace) === undefined).map(({ name }) => name);
+  const hasRevision = await hasRevisionIn(groups, bumpRevision);
+  await check?.(saved);
+  return { checked: { cluster: saved.cluster, groups, omitted }, hasRevision };
 }
 
 export interface RecoverOptions {
@@ -264,10 +280,23 @@ async function readRepaired({ dataDir, valuesFrom = [], omitDamaged = false }: R
     // The directories that supply replacement values may be damaged too. That is safe, because values are matched by
     // their content, so a bad copy is never used.
     for (const directory of valuesFrom) donors.push(await readSurvivor(directory, kindOf, { omitsDamaged: true }));
-    return await readSurvivor(dataDir, kindOf, { donors, omitsDamaged: omitDamaged });
+    const checkedKindOf: typeof kindOf = (id) => {
+      checkRecoverable(dataDir, id);
+      return kindOf(id);
+    };
+    return await readSurvivor(dataDir, checkedKindOf, { donors, omitsDamaged: omitDamaged });
   } finally {
     for (const donor of donors) await donor.close();
   }
+}
+
+/** @throws ServerError if a recovery cannot read the group with this id, and so would leave it behind. */
+function checkRecoverable(dataDir: string, id: number): void {
+  const finding =
+    id >= FIRST_APPLICATION_ID
+      ? "holds a state of a program that calls replicate, which recover cannot read: start that program, and use quorate backup --serializable and quorate restore instead"
+      : unknownGroup(id);
+  if (finding !== undefined) throw new ServerError({ code: "settings", reason: `${dataDir} ${finding}` });
 }
 
 function nothingToRecover(dataDir: string): ServerError {

@@ -21,6 +21,8 @@ export interface SupervisorOptions {
   readonly onServing: (addresses: Readonly<Record<string, Address>>) => void;
   /** Adds an event about a service to the node's history. */
   readonly onEvent: (service: string, text: string) => void;
+  /** Called when a service has failed in a way that a restart would not mend. */
+  readonly onHalted?: (service: string, error: unknown) => void;
 }
 
 /** Failure reasons are cut to this length, because the report's schema allows at most 1,000 characters. */
@@ -152,6 +154,7 @@ export class Supervisor {
         // reported twice.
         if (this.hasStarted || this.all.size > 1) logger.error({ err: error }, text);
         onEvent(name, `has failed: ${this.failures[name]}`);
+        if (pauseMs === undefined) this.options.onHalted?.(name, error);
       },
     });
     return supervised;

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 
 import { type CallOptions, checkCall, type CloseOptions, closeTimeout, QuorateError } from "@quorate/calls";
 import { type OptionNames, refuseOptions } from "@quorate/kernel";
-import type { RunningNode } from "@quorate/server";
+import { FIRST_APPLICATION_ID, type RunningNode } from "@quorate/server";
 
 import { connect, type ConnectOptions, type Quorate } from "@quorate/client";
 import { CLOSE_MS } from "../open/lifetime.ts";
@@ -49,8 +49,6 @@ export interface Replicated<State, Command, Result> {
   readonly on: (event: "change", listener: (event: StateChangeEvent<State>) => unknown) => () => void;
 }
 
-/** The first group id for an application's machines. Lower ids belong to services. */
-const FIRST_ID = 100;
 const IDS = 900;
 
 const OPTIONS: OptionNames<NodeOptions> = { ...EMBEDDED_OPTIONS, services: true };
@@ -210,5 +208,5 @@ export class Node {
 
 /** Derives a machine's group id from its name. The result must be the same on every node and in every release. */
 function idOf(name: string): number {
-  return FIRST_ID + (createHash("sha256").update(name).digest().readUInt32BE() % IDS);
+  return FIRST_APPLICATION_ID + (createHash("sha256").update(name).digest().readUInt32BE() % IDS);
 }

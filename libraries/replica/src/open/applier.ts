@@ -331,7 +331,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
    * commands would look already applied, and would be skipped silently.
    */
   private failAsForeign(committed: number): void {
-    const reason = `it has stored position ${this.storedPosition}, but the cluster had only ${committed} commands, so its data belongs to another cluster: delete the machine's data, or bring back the data directories that go with it`;
+    const reason = `it has stored position ${this.storedPosition}, but the cluster had only ${committed} commands, so its data belongs to another cluster: bring back the data directories that go with it, or keep the machine's data elsewhere and start with an empty machine`;
     this.fail(new Error(reason), "");
   }
 

@@ -134,7 +134,7 @@ describe("a portable node", { concurrency: 3 }, () => {
     for (let i = 0; i < 8; i++) await (await tabs.start("c")).stop();
     tabs.isolated.clear();
     const refused = await tabs.start("c");
-    await isRefusedForLostData(refused, /older copy.*Delete that storage/);
+    await isRefusedForLostData(refused, /older copy.*on a new, empty storage/);
     await refused.stop();
     // The rejection is permanent: the storage stays refused even when no other member is reachable to repeat it.
     tabs.isolated.add("c");

@@ -310,7 +310,7 @@ export class PortableNode {
     else if (stopReason !== undefined) {
       const startAnew =
         this.groups.length > 0
-          ? `Delete that storage and start ${this.name} again, which then rejoins with the state of the others`
+          ? `Start ${this.name} on a new, empty storage, and it rejoins with the state of the others`
           : `Start ${this.name} with its latest storage, or start a new cluster`;
       return this.fail(errorOf(stopReason, this.name, startAnew));
     }

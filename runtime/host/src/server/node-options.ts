@@ -5,6 +5,7 @@ import type { Logger } from "@quorate/net/logging";
 import type { Disk } from "@quorate/storage";
 
 import type { NodeEvent } from "../core/group/hosted-group.ts";
+import type { UnservedData } from "./process-table.ts";
 import type { HostTls, PeerTls } from "./transport/certificates.ts";
 import type { PeerPort } from "./transport/peer-port.ts";
 import type { SharedSetting } from "./transport/shared-settings.ts";
@@ -63,6 +64,11 @@ export interface NodeOptions {
   /** Settings that members compare in the handshake, in addition to their groups' consensus protocols. */
   readonly settings?: readonly SharedSetting[];
   readonly dataDir: string;
+  /**
+   * Called at the start if the directory has data for which no process was added. Returns why the node must not start,
+   * as the rest of a sentence about the directory, or undefined to keep that data unused. By default, the node refuses.
+   */
+  readonly refusalOf?: (unserved: UnservedData) => string | undefined;
   /**
    * A directory outside `dataDir` for the write-ahead log, which no other node may share. An existing log is moved
    * there at the start. If it holds the log of an earlier data directory, an empty `dataDir` can only join a cluster.

@@ -45,6 +45,7 @@ import { valuesIn } from "./values/value-directory.ts";
 
 const FRAME_BYTES = 64 << 20;
 const SLOW_MS = 250;
+const OTHER_PROCESS = "holds the data of another kind of process. Give each member a directory of its own";
 
 export class Node {
   readonly name: NodeId;
@@ -414,7 +415,7 @@ export class Node {
    * supply the state, the node goes on without it, so that it can ask them to replace its disk.
    */
   private async recoverLog(directory: DataDirectory): Promise<void> {
-    const { segmentBytes, dataDir } = this.options;
+    const { segmentBytes, dataDir, refusalOf = () => OTHER_PROCESS } = this.options;
     try {
       this.wal = await directory.openWal(
         {
@@ -430,6 +431,9 @@ export class Node {
     } catch (error) {
       return this.admission.quarantine(damageOfLog(error, dataDir));
     }
+    const { unserved } = this.processes;
+    const refusal = unserved.ids.length === 0 ? undefined : refusalOf(unserved);
+    if (refusal !== undefined) throw new HostError({ code: "unusableData", reason: `${dataDir} ${refusal}` });
     await this.processes.recovered(this.wal, this.logger);
     this.metrics.observeLog(this.wal);
     checkDamage(this.wal, this.groups, this.logger);

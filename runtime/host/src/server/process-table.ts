@@ -14,6 +14,14 @@ import type { Hosted } from "../core/hosted-process.ts";
 import { UnusedGroups } from "../core/group/quiet-groups.ts";
 import type { NodeGroup } from "../core/group/node-group.ts";
 
+/** Stored data for which no process was added before the start. */
+export interface UnservedData {
+  /** The ids under which it is stored. */
+  readonly ids: readonly number[];
+  /** The groups that were added, and would begin without data. */
+  readonly empty: readonly Pick<NodeGroup, "id" | "name">[];
+}
+
 export class ProcessTable {
   readonly hosted: Map<number, Hosted> = new Map();
   /**
@@ -41,6 +49,11 @@ export class ProcessTable {
   /** @param status - Returns the admission process's latest output, which lists the groups that may start. */
   constructor(status: () => AdmissionStatus | undefined) {
     this.status = status;
+  }
+
+  /** What the log's records have shown at startup. */
+  get unserved(): UnservedData {
+    return { ids: [...this.taken], empty: [...this.groups.values()].filter(({ id }) => !this.recordedGroups.has(id)) };
   }
 
   isFree(id: number): boolean {

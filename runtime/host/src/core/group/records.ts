@@ -44,7 +44,7 @@ export function decodeRecord<T>(codec: Codec<T>, record: Uint8Array, name: strin
     return decode(codec, record.slice());
   } catch (error) {
     if (!(error instanceof MalformedInput)) throw error;
-    const reason = `the data of ${name} was written by another release, or by an engine that this one does not know (${error.message})`;
+    const reason = `the data of ${name} was written by another release, or by an engine that this one does not know (${error.message}): use the release that wrote it`;
     throw new HostError({ code: "unusableData", reason });
   }
 }
