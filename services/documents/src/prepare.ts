@@ -12,9 +12,10 @@ import { guardedClock, type ThreadHost, type ThreadService } from "@quorate/serv
 
 import { type Application, applicationOf } from "./application.ts";
 import { DocumentServer, type DocumentServerOptions, randomId } from "./gateway/server.ts";
-import { checkDirectory } from "./hooks/allowed-hooks.ts";
+import { checkDirectory, hasRunIn } from "./hooks/allowed-hooks.ts";
 import type { Hooks } from "./hooks/hooks.ts";
 import { ClusterLog } from "./log/cluster-log.ts";
+import { earlierEntries } from "./log/earlier-entries.ts";
 import { documentOperations } from "./operations.ts";
 import { type Peers, peerMessageCodec, PeerLink, type PeerVocabulary } from "./rooms/peer-link.ts";
 import type { DocumentsSettings } from "./settings.ts";
@@ -62,15 +63,25 @@ export function prepareWith(
     const settings = given as DocumentsSettings;
     const application = applicationOf(settings, hooks);
     const recordHooks = checkDirectory(host.dataDir, application.hooks, host.logger);
-    const server = serverOf(host, settings, application);
+    const documents = new DocumentStore(OPEN_BYTES, { keepsDeleted: settings.documentsKeepDeleted });
+    const earlier = earlierEntries(host.dataDir, hasRunIn(host.dataDir));
+    documents.onNewRefusal = earlier.check;
+    const server = serverOf(host, documents, settings, application);
     onServer(server);
-    return serviceOf(server, recordHooks);
+    return serviceOf(server, () => {
+      earlier.record();
+      recordHooks();
+    });
   };
 }
 
-function serverOf(host: ThreadHost, settings: DocumentsSettings, application: Application): DocumentServer {
+function serverOf(
+  host: ThreadHost,
+  documents: DocumentStore,
+  settings: DocumentsSettings,
+  application: Application,
+): DocumentServer {
   const { node, logger } = host;
-  const documents = new DocumentStore(OPEN_BYTES, { keepsDeleted: settings.documentsKeepDeleted });
   const { checkpointBytes } = { ...REPLICA_DEFAULTS, ...host.group.replica };
   const group = node.replicate({
     ...host.group,

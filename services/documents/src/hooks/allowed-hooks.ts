@@ -53,6 +53,11 @@ export function checkAllowed(own: string, { combinations, place, remedy }: Allow
   }
 }
 
+/** Whether the documents service has ever started on a data directory. */
+export function hasRunIn(dataDir: string): boolean {
+  return existsSync(path.join(dataDir, FILE));
+}
+
 /**
  * Checks a member's hooks against the list in its data directory.
  * @returns A function that writes the list if there was none. Call it once the node has locked the directory.

@@ -288,7 +288,9 @@ export class DocumentReader implements RowSink {
       this.documents.set(state.name, this.last);
     } else if (kind === VERSION && last !== undefined) {
       const { timeMs, label } = versionCodec.read(reader);
-      last.addVersion({ timeMs, label, content: contentCodec.read(reader) });
+      // The first release gave two versions one time if no edit came between them, but the time identifies a version.
+      const ownMs = Math.max(timeMs, (last.versions.at(-1)?.timeMs ?? -1) + 1);
+      last.addVersion({ timeMs: ownMs, label, content: contentCodec.read(reader) });
     } else if (kind === RESTORES && last !== undefined) {
       last.restores = uint.read(reader);
     } else if (kind === UNLOADS && last !== undefined) {
