@@ -62,7 +62,9 @@ const ROWS = {
       "/participants/isolation.",
       "/participants/old-markers.",
       "/client/deployment.",
+      "/client/key-tables.",
       "/transactions/dumps.",
+      "/upgrade/transactions.",
       "/orm-bank.",
       "/orms.",
     ],
@@ -78,10 +80,9 @@ const ROWS = {
 
 /**
  * These files run while no other job does. They keep the processor busy by themselves, and their members must answer
- * each other in real time. `upgrade-services` starts three nodes with six services each, which takes about 15 seconds
- * of processor time.
+ * each other in real time.
  */
-const ALONE = ["mesh/dist/rolling.", "serf/dist/many-agents.", "etcd/e2e/", "node/upgrade-services."];
+const ALONE = ["mesh/dist/rolling.", "serf/dist/many-agents.", "etcd/e2e/", "package/postgres-deployments."];
 /**
  * Quick test files share a process, so that modules are loaded and optimised once. This many at most go into one job.
  */
@@ -190,7 +191,7 @@ function onPostgres(peer) {
   return {
     command: "peers",
     kind: "clients",
-    only: ["libraries/client/dist/store/", "documents/postgres."],
+    only: ["libraries/client/dist/store/", "documents/postgres.", "upgrade/client-tables.", "upgrade/document-tables."],
     env: { QUORATE_TEST_POSTGRES: peer },
     prepare,
   };

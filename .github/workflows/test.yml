@@ -42,7 +42,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The upgrade test builds the last release, which it finds by its tag.
+          # The upgrade tests pack the released commits.
           fetch-depth: 0
           persist-credentials: false
       - name: Let root use a clone that belongs to the runner's user
@@ -50,6 +50,11 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - name: Cache the packages of the releases
+        uses: actions/cache@v5
+        with:
+          path: /var/cache/quorate-peers/release-*
+          key: releases-${{ hashFiles('tests/releases.txt', 'tools/peers.sh') }}
       - run: .ci/run
         env:
           # A push may bring several commits. A pull request is checked out as one merge, so it needs no base.

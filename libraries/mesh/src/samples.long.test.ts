@@ -1,15 +1,13 @@
-/** Checks that a member reads the files of an earlier release, and would understand a member of that release. */
+/** Compares what a member sends, stores and derives with stored samples. */
 
 import assert from "node:assert/strict";
-import fs from "node:fs";
 import { test } from "node:test";
 
 import { meshMessageCodec, meshRecordCodec, metaOf, ownerOf } from "@quorate/mesh";
 import { testSamples } from "@quorate/testkit/samples";
-import { storedFolder, storedJson } from "@quorate/testkit/stored-files";
+import { storedJson } from "@quorate/testkit/stored-files";
 import { until } from "@quorate/testkit/wait";
 
-import { member } from "./mesh.fixture.ts";
 import { Mesh } from "./mesh.ts";
 import { keysOf } from "./secrets.ts";
 import { createAdapter } from "./socket-io/adapter.ts";
@@ -19,44 +17,6 @@ import { introductionCodec } from "./transport.ts";
 testSamples("introductions of the mesh", introductionCodec);
 testSamples("messages of the mesh", meshMessageCodec);
 testSamples("records of the mesh", meshRecordCodec);
-
-const CENTURY_MS = 100 * 365 * 86_400_000;
-const PLACES = ["checkpoint", "log"];
-
-test("a member continues with a stored data directory, and passes its data on", async (t) => {
-  const folder = await storedFolder(t, "earlier-mesh", async (dataDir) => {
-    const mesh = await member(t, "earlier", { dataDir, pruneAfterMs: 600_000 });
-    for (const place of PLACES) {
-      mesh.counter("visits").increment(2);
-      mesh.counter(`expiring/${place}`).increment(1, { ttlMs: CENTURY_MS });
-      for (const element of [place, "removed"]) mesh.set("places").add(element);
-      mesh.set("places").delete("removed");
-      mesh.register(`cart/${place}`).set({ café: [1, null] });
-      if (place === "log") break;
-      for (let i = 0; i < 50; i++) {
-        mesh.register("padding").set("x".repeat(60_000));
-        await mesh.replicated(1);
-      }
-      mesh.delete("padding");
-      const files = () => fs.readdirSync(dataDir, { recursive: true, encoding: "utf8" });
-      await until(() => files().some((file) => file.endsWith(".ckpt")));
-    }
-    await mesh.replicated(1);
-    await mesh.close();
-  });
-  const restarted = await member(t, "a", { dataDir: folder, pruneAfterMs: 600_000 });
-  restarted.counter("visits").increment();
-  for (const mesh of [restarted, await member(t, "b", { seeds: [restarted.address], pruneAfterMs: 600_000 })]) {
-    assert.deepEqual([mesh.counter("visits").value, mesh.set("places").values.toSorted()], [5, PLACES]);
-    for (const place of PLACES) {
-      assert.deepEqual(
-        [mesh.counter(`expiring/${place}`).value, mesh.register(`cart/${place}`).values],
-        [1, [{ café: [1, null] }]],
-      );
-    }
-    assert.equal(mesh.names().length, 6);
-  }
-});
 
 test("members derive the same keys, metadata and owners as in the stored sample", async () => {
   const members = ["10.0.0.1:7946", "10.0.0.2:7946", "[fd00::3]:7946"].map((address) => ({

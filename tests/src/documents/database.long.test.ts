@@ -1,13 +1,12 @@
 /** Embedded nodes that import documents from the application's database and export them there, with real providers. */
 
 import assert from "node:assert/strict";
-import { appendFileSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 
 import { ownAddress } from "@quorate/testkit/addresses";
-import { storedFolder } from "@quorate/testkit/stored-files";
 import { until } from "@quorate/testkit/wait";
 import { DocumentClient } from "quorate/documents";
 import { Documents, type DocumentsOptions } from "quorate/node";
@@ -15,7 +14,6 @@ import * as Y from "yjs";
 
 import { startInstance as start } from "./instance.fixture.ts";
 import { testOneLog } from "./one-log.fixture.ts";
-import { checkSample, writeSample } from "./stored-log.fixture.ts";
 
 /** A table with the simplest hooks that there are: `change` overwrites the row. */
 class Table {
@@ -162,17 +160,4 @@ test("the file document-hooks allows adding a hook and rolling it back, and memb
   for (const { warnings } of [next, other]) await until(() => warnings.join().includes("load and change hooks"));
   await next.documents.close();
   assert.match((await start(t, place)).warnings.join(), /remove the old entry/);
-});
-
-test("a node continues with a stored data directory", async (t) => {
-  const dataDir = await storedFolder(t, "earlier-documents", (folder) =>
-    // The documents take a checkpoint after a sixteenth of `checkpointBytes`.
-    writeSample(t, { dataDir: folder, flags: { checkpointBytes: 16 * 65_536 } }, async (write) => {
-      await write("padding", "x".repeat(100_000));
-      await until(() =>
-        readdirSync(folder, { recursive: true }).some((file) => /checkpoint-40-.*ckpt$/.test(String(file))),
-      );
-    }),
-  );
-  await checkSample(t, { dataDir });
 });

@@ -142,28 +142,3 @@ test("a scanner finds the bundled packages in an installed package", async (t) =
     );
   }
 });
-
-test("the upgrade test starts from the last release before the current commit", async (t) => {
-  const directory = temporary(t);
-  const shell = async (script: string): Promise<string> => {
-    const commit =
-      "git -c user.name=A -c user.email=a@example.com -c commit.gpgsign=false commit -q --allow-empty -m x";
-    const args = ["-ec", script.replaceAll("COMMIT", commit)];
-    const { status, stdout, stderr } = await new Program("bash", args, {}, { cwd: directory }).complete();
-    assert.equal(status, 0, stderr);
-    return stdout;
-  };
-  const earlier = path.join(ROOT, "tools/earlier-release.sh");
-  await shell("git init -q; mkdir -p tests/data; echo oldest > tests/data/earlier-commit; COMMIT; git tag v0.9.0");
-  assert.equal(await shell(earlier), "oldest\n", "the first release has none before it");
-  await shell("COMMIT; git tag v0.10.0");
-  assert.equal(await shell(earlier), await shell("git rev-parse v0.9.0"));
-  await shell("COMMIT; git tag v0.11.0-beta; COMMIT");
-  assert.equal(await shell(earlier), await shell("git rev-parse v0.10.0"));
-  await shell("git checkout -q v0.9.0; COMMIT -m patch");
-  assert.equal(
-    await shell(earlier),
-    await shell("git rev-parse v0.9.0"),
-    "a patch ignores the releases of other branches",
-  );
-});

@@ -1,53 +1,23 @@
 /** Documents on the tables that each release has left in PostgreSQL, and beside the last release's instances. */
 
 import assert from "node:assert/strict";
-import { test, type TestContext } from "node:test";
+import { test } from "node:test";
 
-import { atEnd } from "@quorate/testkit/cleanup";
-import { CURRENT, FIRST_RELEASE, LAST_RELEASE, type Release, testOnReleases } from "@quorate/testkit/releases";
+import { CURRENT, FIRST_RELEASE, LAST_RELEASE, testOnReleases } from "@quorate/testkit/releases";
 import { until } from "@quorate/testkit/wait";
-import type * as NodeEntry from "quorate/node";
-import type { DocumentChange, Documents, DocumentsOptions } from "quorate/node";
-import * as Y from "yjs";
+import type { Documents } from "quorate/node";
 
 import { startInstance } from "../documents/instance.fixture.ts";
-import { checkSample } from "../documents/stored-log.fixture.ts";
+import { checkDeletions, checkSample, HOOKS, start, typed, write } from "./documents.fixture.ts";
 import {
   checkLaterVersion,
   sharedPostgres,
-  SILENT,
   statementsOf,
   type TestDatabase,
   testVersionRises,
 } from "./tables.fixture.ts";
 
 const newDatabase = sharedPostgres();
-/** The documents whose names begin with `snapshot` are in a snapshot, and the others only in the log. */
-const PLACES = ["snapshot", "log"] as const;
-const HOOKS = {
-  load: ({ document }) => (document.endsWith("page") ? paragraphOf("template") : undefined),
-  change: ({ document }: DocumentChange) => assert.ok(!document.endsWith("undelivered")),
-} satisfies Partial<DocumentsOptions>;
-
-function paragraphOf(text: string) {
-  return { default: { type: "doc", content: [{ type: "paragraph", content: [{ type: "text", text }] }] } };
-}
-
-/** Returns the update of an editor who types into an empty document. */
-function typed(text: string): Uint8Array {
-  const doc = new Y.Doc();
-  doc.getText("text").insert(0, text);
-  return Y.encodeStateAsUpdate(doc);
-}
-
-async function start(t: TestContext, release: Release, options: DocumentsOptions): Promise<Documents> {
-  const node = release.load<typeof NodeEntry>("quorate/node");
-  const flags = { documentsChangeMs: 10 };
-  const documents = await node.Documents.start({ logger: SILENT, timeoutMs: 30_000, flags, ...options });
-  atEnd(t, () => documents.close({ timeoutMs: 0 }));
-  return documents;
-}
-
 /** Waits until all entries are in snapshots, by moving the log's clock past the five quiet minutes before one. */
 async function compact({ sql }: TestDatabase): Promise<void> {
   await sql("UPDATE quorate_documents.head SET time_ms = time_ms + 400000");
@@ -67,27 +37,6 @@ async function stop(documents: Documents, { sql }: TestDatabase): Promise<void> 
   await sql("UPDATE quorate_documents.instances SET seen = '2000-01-01'");
 }
 
-/** Writes what `checkSample` expects in one place, and a document that was created again after its deletion. */
-async function write(documents: Documents, release: Release, place: string): Promise<void> {
-  const [content, page] = [documents.content(), `${place}/page`];
-  await documents.content("ann").write(page, paragraphOf("a first draft"), { schema: 2 });
-  await documents.keep(page, "draft");
-  await documents.replace(page, paragraphOf("unwanted"));
-  if (release !== FIRST_RELEASE) await documents.keep(page, "unwanted");
-  await documents.content("bob").edit(page, () => paragraphOf("the final text"), { schema: 2 });
-  const unwanted = (await content.versions(page))!.find(({ label }) => label === "unwanted");
-  if (unwanted !== undefined) await documents.removeVersion(page, unwanted.timeMs);
-  for (const name of [`${place}/deleted`, `${place}/again`]) {
-    await content.write(name, { text: "secret" });
-    await documents.delete(name);
-  }
-  await content.write(`${place}/again`, { text: "new" });
-  for (const label of ["one", "two"]) await documents.keep(`${place}/again`, label);
-  await documents.content("cy", { tenant: "acme" }).write(`${place}/undelivered`, { text: "precious" });
-  await documents.revoke({ user: `${place}/eve` });
-  await until(async () => (await documents.undelivered()).every(({ document }) => document.endsWith("undelivered")));
-}
-
 testOnReleases("documents open with their versions, deletions, revocations and pending changes", async (release, t) => {
   const database = await newDatabase();
   const options = { ...HOOKS, database: database.url };
@@ -100,19 +49,7 @@ testOnReleases("documents open with their versions, deletions, revocations and p
   await resumeSnapshots();
 
   const documents = await start(t, CURRENT, options);
-  const content = documents.content();
-  for (const place of PLACES) {
-    const [again, deleted] = [`${place}/again`, `${place}/deleted`];
-    assert.deepEqual([await content.text(again), await content.text(deleted)], ["new", undefined]);
-    const labelled = async () => (await content.versions(again))!.filter(({ label }) => label !== "");
-    await documents.removeVersion(again, (await labelled())[1]!.timeMs);
-    assert.deepEqual(
-      (await labelled()).map(({ label }) => label),
-      ["one"],
-    );
-    // Editors may open a name that the first release has deleted, until it is deleted again.
-    if (release === FIRST_RELEASE) await documents.delete(deleted);
-  }
+  await checkDeletions(documents, release);
   await stop(documents, database);
   await checkSample(t, { database: database.url });
 });

@@ -3,7 +3,6 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
-import { fileURLToPath } from "node:url";
 
 import { connect } from "@quorate/client";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
@@ -72,35 +71,6 @@ test("a backup of a cluster in use becomes a new cluster with the same data", as
   assert.equal((await ask("kv", "put", "more", "yes", ...there)).status, 0);
   up.child.kill("SIGINT");
   await up.exited;
-});
-
-test("a stored backup of etcd and ZooKeeper, which an earlier release wrote, can be restored", async (t) => {
-  const file = fileURLToPath(new URL("../../../../tests/data/earlier-backup", import.meta.url));
-  const serve = async (dataDir: string) => {
-    const flags = ["--name", "n1", "--data-dir", dataDir, "--port-base", "0", "--services", "etcd,zookeeper"];
-    const line = await new Running(t, ["serve", ...flags]).line((each) => each.startsWith("n1 serves"));
-    const http = addressIn(line, "http");
-    await until(async () => (await fetch(`http://${http}/health`)).ok);
-    return { http, stores: [addressIn(line, "etcd"), `zookeeper://${addressIn(line, "zookeeper")}`] };
-  };
-  // A node keeps a large value on disk, apart from the state that holds the small ones.
-  const entries = Object.entries({ small: "value", large: "value".repeat(1000) });
-  if (process.env["QUORATE_SAMPLES"] === "write") {
-    const { http, stores } = await serve(temporaryDirectory(t));
-    for (const address of stores) {
-      await using q = connect(address);
-      for (const [key, value] of entries) await q.put(key, value);
-    }
-    fs.rmSync(file, { force: true });
-    await ask("backup", file, "--endpoints", http);
-  }
-  const dataDir = temporaryDirectory(t);
-  const restored = await ask("restore", file, "--data-dir", dataDir, "--force");
-  assert.equal(restored.status, 0, restored.stderr);
-  for (const address of (await serve(dataDir)).stores) {
-    await using q = connect(address);
-    for (const [key, value] of entries) assert.equal(await q.get(key), value);
-  }
 });
 
 test("a backup and a recovery keep the writes of each replicated service, also those on disk", async (t) => {

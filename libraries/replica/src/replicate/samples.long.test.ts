@@ -5,9 +5,8 @@ import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 
 import { testSamples } from "@quorate/testkit/samples";
-import { storedFolder, storedJson } from "@quorate/testkit/stored-files";
+import { storedJson } from "@quorate/testkit/stored-files";
 
-import { Node } from "@quorate/package/node";
 import { EditMachine } from "./edit-machine.ts";
 import { messages } from "./forwarding.ts";
 import { type Entry, Instance } from "./instance.fixture.ts";
@@ -80,32 +79,10 @@ test("this release writes the same entries as the stored ones, apart from their 
   );
 });
 
-test("a snapshot of another format is refused", async () => {
+test("a snapshot of a later format is refused", async () => {
   const machine = new EditMachine(() => {});
   await assert.rejects(
     machine.restore([Buffer.from(textOf(machine).replace('"format",0,1', '"format",0,2'))]),
     /has format 2/,
   );
-});
-
-test("an instance continues from a stored data directory", async (t) => {
-  const withShop = async <T>(
-    dataDir: string,
-    machine: typeof FIRST,
-    use: (execute: (count: number) => Promise<number>) => Promise<T>,
-  ) => {
-    const node = new Node({ name: "n1", dataDir });
-    const { execute } = node.replicate("shop", machine);
-    await node.start();
-    try {
-      return await use(execute);
-    } finally {
-      await node.close();
-    }
-  };
-  const folder = await storedFolder(t, "earlier-replicate", async (dataDir) => {
-    await withShop(dataDir, FIRST, (execute) => execute(40));
-    await withShop(dataDir, SECOND as typeof FIRST, (execute) => execute(-1));
-  });
-  assert.equal(await withShop(folder, SECOND as typeof FIRST, (execute) => execute(1)), 40);
 });

@@ -7,15 +7,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { testSamples } from "@quorate/testkit/samples";
-import { storedFolder, storedJson } from "@quorate/testkit/stored-files";
-import { until } from "@quorate/testkit/wait";
+import { storedJson } from "@quorate/testkit/stored-files";
 
 import { chainCodecs, ed25519Crypto, ed25519Signer } from "@quorate/package/blockchain";
 import * as clocks from "@quorate/package/clocks";
-import { commitCodecs, type CommitOutput, TwoPhaseCommit } from "@quorate/package/commit";
 import { synodCodecs } from "@quorate/package/consensus";
 import { plumtreeCodecs, serfCodecs } from "@quorate/package/gossip";
-import { messagePortTransport, run } from "@quorate/package/process";
 
 testSamples("messages of the synod", synodCodecs.messages);
 testSamples("records of the synod", synodCodecs.records);
@@ -52,29 +49,4 @@ test("a key gives the same address and signature as in the stored sample", async
   const [signer, hash] = [ed25519Signer(new Uint8Array(32).fill(1)), ed25519Crypto.hash(Uint8Array.of(42))];
   const made = { address: signer.address, hash, signature: signer.sign(hash) };
   assert.deepEqual(await storedJson("ed25519-signatures", () => made), made);
-});
-
-test("a member of run settles the transaction that a stored data directory has committed", async (t) => {
-  const outputs: CommitOutput[] = [];
-  const start = (dataDir: string) => {
-    const host = { name: "a", members: ["a"], transport: messagePortTransport({}), dataDir };
-    return run({
-      ...host,
-      process: new TwoPhaseCommit(),
-      codecs: commitCodecs,
-      onOutput: (each) => outputs.push(each),
-    });
-  };
-  const folder = await storedFolder(t, "earlier-run", async (dataDir) => {
-    await using member = await start(dataDir);
-    const { tx } = (await member.request({ type: "begin" })) as { tx: string };
-    const committed = member.request({ type: "commit", tx, participants: ["a"] });
-    await until(() => outputs.length > 0);
-    await member.request({ type: "vote", tx, vote: "yes" });
-    await committed;
-  });
-  outputs.length = 0;
-  await using _ = await start(folder);
-  await until(() => outputs.length > 0);
-  assert.deepEqual({ ...outputs[0], tx: "" }, { type: "settle", tx: "", outcome: "committed" });
 });

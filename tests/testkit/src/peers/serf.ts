@@ -25,6 +25,8 @@ export interface StartOptions {
   readonly join?: readonly string[];
   /** Extra flags for the agent, written with a single dash as `serf` expects. */
   readonly flags?: readonly string[];
+  /** The path of the `quorate` command, for an agent of ours. Default: this checkout's. */
+  readonly program?: string;
 }
 
 const JOINED = /Join completed/;
@@ -89,7 +91,7 @@ export class SerfCluster {
     }
   }
 
-  private launch(kind: Kind, name: string, { join = [], flags = [] }: StartOptions): Program {
+  private launch(kind: Kind, name: string, { join = [], flags = [], program = COMMAND }: StartOptions): Program {
     const before = this.agents.get(name);
     const host = before?.host ?? ownAddress();
     const given = [
@@ -103,7 +105,7 @@ export class SerfCluster {
     const process =
       kind === "r"
         ? new Program("serf", ["agent", ...given])
-        : new Program(globalThis.process.execPath, [COMMAND, "agent", ...given]);
+        : new Program(globalThis.process.execPath, [program, "agent", ...given]);
     this.agents.set(name, { kind, name, host, process });
     return process;
   }

@@ -1,37 +1,40 @@
-/**
- * Checks that replicas and documents read the bytes that an earlier release has saved or sent, and still write the same
- * ones.
- */
+/** Replicas and documents read what each release has saved or sent, and that release reads what they write. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { storedJson } from "@quorate/testkit/stored-files";
+import { CURRENT, LAST_RELEASE, type Release, testOnReleases } from "@quorate/testkit/releases";
+import type { HandleOf } from "quorate/crdt";
 
-import * as crdt from "@quorate/package/crdt";
+import { entryOf } from "./entries.ts";
 
-const { Doc, list, load, lww, map, mapOf, mv, Replica, ROOT, save, SharedArray, SharedMap, SharedText } = crdt;
+const crdtOf = (release: Release) => entryOf(release, "quorate/crdt");
+const { ROOT } = crdtOf(CURRENT);
 
 /** It has every type, because each encodes its items in its own way. */
-const SCHEMA = map({
-  likes: crdt.counter,
-  views: crdt.growCounter,
-  votes: crdt.upDownCounter,
-  stock: crdt.boundedCounter,
-  last: map({ text: lww.string, number: lww.number, boolean: lww.boolean, json: lww.json }),
-  all: map({ text: mv.string, number: mv.number, boolean: mv.boolean, json: mv.json }),
-  isOn: crdt.flag,
-  isOpen: crdt.disableWinsFlag,
-  tags: crdt.set.string,
-  ids: crdt.growSet.number,
-  staff: crdt.removeWinsSet.string,
-  coupons: crdt.twoPhaseSet.string,
-  byName: mapOf(crdt.counter),
-  todos: list(map({ title: lww.string })),
-  folders: crdt.tree(lww.string),
-  settings: crdt.jsonDocument,
-});
-type Root = crdt.HandleOf<typeof SCHEMA>;
+function schemaOf(release: Release) {
+  const crdt = crdtOf(release);
+  const { list, lww, map, mapOf, mv } = crdt;
+  return map({
+    likes: crdt.counter,
+    views: crdt.growCounter,
+    votes: crdt.upDownCounter,
+    stock: crdt.boundedCounter,
+    last: map({ text: lww.string, number: lww.number, boolean: lww.boolean, json: lww.json }),
+    all: map({ text: mv.string, number: mv.number, boolean: mv.boolean, json: mv.json }),
+    isOn: crdt.flag,
+    isOpen: crdt.disableWinsFlag,
+    tags: crdt.set.string,
+    ids: crdt.growSet.number,
+    staff: crdt.removeWinsSet.string,
+    coupons: crdt.twoPhaseSet.string,
+    byName: mapOf(crdt.counter),
+    todos: list(map({ title: lww.string })),
+    folders: crdt.tree(lww.string),
+    settings: crdt.jsonDocument,
+  });
+}
+type Root = HandleOf<ReturnType<typeof schemaOf>>;
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
 const bytesOf = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, "hex"));
@@ -66,8 +69,9 @@ function remove(root: Root): void {
 }
 
 /** Lets two replicas edit at the same time, and returns each kind of bytes that they make. */
-function history() {
-  const [ada, bob] = [new Replica(SCHEMA, "ada"), new Replica(SCHEMA, "bob")];
+function history(release: Release) {
+  const [{ Replica }, schema] = [crdtOf(release), schemaOf(release)];
+  const [ada, bob] = [new Replica(schema, "ada"), new Replica(schema, "bob")];
   ada.mutate((root) => add(root, "pack"), 1.8e12);
   bob.mutate((root) => add(root, "travel"), 1.8e12 + 1);
   const rows = [ada.encode(), bob.delta()!];
@@ -80,30 +84,39 @@ function history() {
   ada.mutate((root) => root.last.text.set("done"), 1.8e12 + 3);
   rows.push(ada.encode(version));
   const [messages, greetings] = [[] as Uint8Array[], [] as Uint8Array[]];
-  new Replica(SCHEMA, "new").sync((message) => greetings.push(message));
+  new Replica(schema, "new").sync((message) => greetings.push(message));
   ada.sync((message) => messages.push(message)).receive(greetings[0]!);
   return { rows: rows.map(hex), state: hex(ada.encode()), messages: messages.map(hex), value: plain(ada.value) };
 }
 
-test("a replica reads a stored state, stored updates and the stored messages of a connection", async () => {
-  const { rows, state, messages, value } = await storedJson("replicas", history);
-  const connected = new Replica(SCHEMA, "cy");
+/** Checks that replicas of `reader` read a state, updates and the messages of a connection, and can go on editing. */
+function checkReads(reader: Release, { rows, state, messages, value }: ReturnType<typeof history>): void {
+  const [{ Replica }, schema] = [crdtOf(reader), schemaOf(reader)];
+  const connected = new Replica(schema, "cy");
   const connection = connected.sync(() => {});
   for (const message of messages) connection.receive(bytesOf(message));
   for (const replica of [
-    Replica.decode(SCHEMA, "cy", bytesOf(state)),
-    Replica.decode(SCHEMA, "cy", rows.map(bytesOf)),
+    Replica.decode(schema, "cy", bytesOf(state)),
+    Replica.decode(schema, "cy", rows.map(bytesOf)),
     connected,
   ]) {
     assert.deepEqual([plain(replica.value), hex(replica.encode())], [value, state]);
+    replica.mutate((root) => add(root, "return"), 1.8e12 + 4);
+    assert.equal(Replica.decode(schema, "dan", replica.encode()).value.last.text, "return é");
   }
+}
+
+testOnReleases("replicas read each other's states, updates and messages", async (release) => {
+  checkReads(CURRENT, history(release));
+  checkReads(release, history(CURRENT));
 });
 
-test("the same edits give the stored bytes, so that a device with the earlier release can read them", async () => {
-  assert.deepEqual(history(), await storedJson("replicas", history));
+test("the same edits give the same bytes as in the last release", () => {
+  assert.deepEqual(history(CURRENT), history(LAST_RELEASE));
 });
 
-function savedDocuments() {
+function savedDocuments(release: Release) {
+  const { Doc, save, SharedArray, SharedMap, SharedText, XmlElement, XmlFragment, XmlText } = crdtOf(release);
   return [true, false].map((collects) => {
     const [doc, other] = [new Doc({ client: 1, collects }), new Doc({ client: 2 ** 32 - 1 })];
     const text = doc.root("body", SharedText);
@@ -114,14 +127,14 @@ function savedDocuments() {
     text.format(0, 3, { bold: true });
     doc.apply(other.encode());
     doc.root("cards", SharedArray).push(SharedMap.draft({ title: "Soup", photo: Uint8Array.of(1, 2) }), 1.5, null);
-    doc.root("page", crdt.XmlFragment).push(crdt.XmlElement.draft("hr"), crdt.XmlText.draft("Hello"));
+    doc.root("page", XmlFragment).push(XmlElement.draft("hr"), XmlText.draft("Hello"));
     return { collects, saved: hex(save(doc)), update: hex(doc.encode()) };
   });
 }
 
-test("a document is loaded from its stored form, and saved in the same way", async () => {
-  const stored = await storedJson("saved-documents", savedDocuments);
+testOnReleases("a document is loaded from its saved form, and saved in the same way", async (release) => {
+  const [stored, { load }] = [savedDocuments(release), crdtOf(CURRENT)];
   for (const { collects, saved, update } of stored)
     assert.equal(hex(load(bytesOf(saved), { client: 3, collects }).encode()), update);
-  assert.deepEqual(savedDocuments(), stored);
+  assert.deepEqual(savedDocuments(CURRENT), stored);
 });
