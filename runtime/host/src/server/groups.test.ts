@@ -33,6 +33,7 @@ function nodeIn(directory: string, name: string, members: ReadonlyMap<string, Ad
     name,
     members,
     dataDir: path.join(directory, name),
+    refusalOf: () => undefined,
     onFatal: (error) => assert.fail(String(error)),
   });
 }
@@ -104,6 +105,7 @@ test("quiet groups, and those that are switched off, do not prevent the truncati
       members,
       dataDir: path.join(directory, "n1"),
       segmentBytes: 4096,
+      refusalOf: () => undefined,
       onFatal: (error) => assert.fail(String(error)),
     });
     const replica = { checkpointBytes: 20_000, keepBytes: 1000 };
