@@ -11,7 +11,7 @@ import { until } from "@quorate/testkit/wait";
 
 import { agree } from "../etcd/checks.ts";
 import { Load } from "../etcd/load.ts";
-import { callEtcd, Clients, SERVICES, succeeds } from "./services.fixture.ts";
+import { callEtcd, Clients, restoreAll, SERVICES, succeeds } from "./services.fixture.ts";
 
 const OPTIONS = { services: SERVICES, flags: ["--checkpoint-bytes", "65536"] };
 /** The services that `OPTIONS` starts have these groups. */
@@ -68,14 +68,7 @@ testOnReleases("the services go on after a kill of all nodes, and from a backup"
     await agree(cluster);
     await holder[Symbol.asyncDispose]();
 
-    await cluster.killAll();
-    const members = NAMES.map((name) => `${name}=${cluster.peer(name)}`).join();
-    for (const name of NAMES) {
-      const dataDir = cluster.dataDir(name);
-      fs.rmSync(dataDir, { recursive: true });
-      await succeeds(CURRENT, "restore", backup, "--name", name, "--cluster", members, "--data-dir", dataDir);
-    }
-    await cluster.start(...NAMES);
+    await restoreAll(cluster, backup);
     await checkAll(["n1"]);
     assert.deepEqual(await restOfEtcd(cluster, revision), rest);
   }),

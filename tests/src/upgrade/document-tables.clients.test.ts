@@ -72,6 +72,8 @@ for (const hooks of [{}, { change() {} }]) {
       await (await open(name)).type("!");
       assert.equal(await content.text(name), "kept!", name);
     }
+    const rolledBack = start(t, FIRST_RELEASE, { ...options, timeoutMs: 3000, signal: AbortSignal.timeout(20_000) });
+    await assert.rejects(rolledBack, /has converted these documents/);
   });
 }
 

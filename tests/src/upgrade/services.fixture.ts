@@ -1,9 +1,10 @@
 /** The data that the upgrade tests keep in each service of a cluster. */
 
 import assert from "node:assert/strict";
+import fs from "node:fs";
 
 import type { Cluster, NodeName } from "@quorate/testkit/cluster";
-import type { Release } from "@quorate/testkit/releases";
+import { CURRENT, type Release } from "@quorate/testkit/releases";
 import { until } from "@quorate/testkit/wait";
 
 import { entryOf } from "./entries.ts";
@@ -71,6 +72,19 @@ export async function succeeds(release: Release, ...words: readonly string[]): P
   const { status, stdout, stderr } = await release.quorate(...words);
   assert.equal(status, 0, stderr);
   return stdout;
+}
+
+/** Replaces all nodes of a cluster by current ones that have restored a backup. */
+export async function restoreAll(cluster: Cluster, backup: string): Promise<void> {
+  await cluster.killAll();
+  const members = cluster.names.map((name) => `${name}=${cluster.peer(name)}`).join();
+  for (const name of cluster.names) {
+    const dataDir = cluster.dataDir(name);
+    fs.rmSync(dataDir, { recursive: true });
+    await succeeds(CURRENT, "restore", backup, "--name", name, "--cluster", members, "--data-dir", dataDir);
+  }
+  cluster.program = CURRENT.command;
+  await cluster.start(...cluster.names);
 }
 
 /** Calls a method of etcd's JSON gateway on `n1`. */

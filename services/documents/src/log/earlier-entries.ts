@@ -8,10 +8,13 @@
 import { existsSync, readFileSync } from "node:fs";
 import path from "node:path";
 
-import { HostError } from "@quorate/host";
+import { HostError, readAdmissionState } from "@quorate/host";
 import { replaceFile } from "@quorate/storage";
 
-/** The file with the time, in milliseconds since 1970, from which on the entries have today's meaning. */
+/**
+ * The file has the time, in milliseconds since 1970, from which on the entries have today's meaning. The id of the
+ * node's last start follows. An earlier release does not update that id, so it shows a rollback.
+ */
 const FILE = "documents-since";
 
 export interface EarlierEntries {
@@ -20,15 +23,18 @@ export interface EarlierEntries {
    * @throws HostError if that release may have written it.
    */
   readonly check: (name: string, timeMs: number) => void;
-  /** Writes the file if there was none. Call it once the node has locked the directory. */
+  /** Writes the file. Call it once the node has started. */
   readonly record: () => void;
 }
 
 /** @param hasRun - Whether the documents service has run on this directory before. */
 export function earlierEntries(dataDir: string, hasRun: boolean): EarlierEntries {
   const file = path.join(dataDir, FILE);
-  const isRecorded = existsSync(file);
-  const sinceMs = isRecorded ? Number(readFileSync(file, "utf8")) : hasRun ? Date.now() : 0;
+  const lastRun = (): string => readAdmissionState(dataDir)?.disk.run ?? "";
+  const [time = "", run] = existsSync(file) ? readFileSync(file, "utf8").trim().split(" ") : [];
+  // The operator writes only the time.
+  const isKnown = time !== "" && (run === undefined || run === lastRun());
+  const sinceMs = isKnown ? Number(time) : hasRun ? Date.now() : 0;
   return {
     check(name, timeMs) {
       if (timeMs >= sinceMs) return;
@@ -38,8 +44,6 @@ export function earlierEntries(dataDir: string, hasRun: boolean): EarlierEntries
         `If a later one did, write 0 into ${file}, and start again`;
       throw new HostError({ code: "halted", group: "documents", reason });
     },
-    record() {
-      if (!isRecorded) replaceFile(file, `${sinceMs}\n`);
-    },
+    record: () => replaceFile(file, `${sinceMs} ${lastRun()}\n`),
   };
 }

@@ -33,5 +33,14 @@ DO $$ BEGIN
   UPDATE ${schema}.log SET command = set_byte(command, 0, ${erasure}) WHERE get_byte(command, 0) = ${deletion};
   UPDATE ${schema}.log SET command = set_byte(command, 1, ${erasure})
     WHERE CASE get_byte(command, 0) WHEN ${awaited} THEN get_byte(command, 1) = ${deletion} END;
+  CREATE TABLE IF NOT EXISTS ${schema}.converted ();
 END $$`;
 }
+
+/**
+ * A step of the function `exchange`. An instance of the first release would skip the converted deletions, and it sends
+ * the same requests as one of the second. So neither may use a converted log.
+ */
+export const REFUSE_FIRST_RELEASE: string = `IF client_version < 2 AND to_regclass('converted') IS NOT NULL THEN
+        RAISE 'a later release of Quorate has converted these documents, and this one would lose edits: use that release';
+      END IF;`;

@@ -5,7 +5,7 @@
 
 import { callChecks, FUNCTION_SETTINGS, statementsIn, type Tables } from "@quorate/postgres";
 
-import { firstReleaseUpgrade } from "./first-release.ts";
+import { firstReleaseUpgrade, REFUSE_FIRST_RELEASE } from "./first-release.ts";
 import { ANSWER_BYTES, BACKLOG_NAMES, INSTANCE_MS, LARGE_BYTES, TRIM_MS } from "./table.ts";
 
 export const SCHEMA = "quorate_documents";
@@ -192,6 +192,7 @@ const FUNCTIONS = [
     `DECLARE era text; known bigint := request->>'position'; written bigint; answer json; ignored text;
     BEGIN
       ${callChecks(SCHEMA)}
+      ${REFUSE_FIRST_RELEASE}
       -- A failover leads to a server with another start time, and a restore puts the table into another file.
       era := floor(1e3 * date_part('epoch', pg_postmaster_start_time()))::bigint || ' ' || pg_relation_filepath(to_regclass('head'));
       IF era IS DISTINCT FROM request->>'era' THEN
