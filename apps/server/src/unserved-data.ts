@@ -26,7 +26,7 @@ export function isKeyspace(id: number): boolean {
 /** Describes a group that no service of this release can read, and says what to do. Returns undefined for any other. */
 export function unknownGroup(id: number): string | undefined {
   if (id === LEDGER_ID || isKeyspace(id)) {
-    return "holds data of the transactions service, which this release no longer has: start the cluster with the release and the settings that wrote it, take a backup, and give that to quorate restore of this release";
+    return "holds data of the transactions service, which this release no longer has: start the cluster with the release and the settings that wrote it (without ethereum, if its chain has moved), take a backup, and give that to quorate restore of this release";
   }
   if (id >= FIRST_APPLICATION_ID || CHAIN_IDS.has(id) || serviceOfGroup(id) !== undefined) return undefined;
   return `holds data of a service that this release does not know (group ${id}): use the later release that wrote it`;

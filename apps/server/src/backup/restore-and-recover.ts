@@ -115,13 +115,7 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
   fs.rmSync(copy, { force: true });
   saveKept(fresh, { accessFlags });
   const consensus = enginesOf(checked.groups);
-  saveCluster(fresh, {
-    clusterToken,
-    founders: names,
-    members: founders,
-    services: chosenServices(services, keyspace),
-    consensus,
-  });
+  saveCluster(fresh, { clusterToken, founders: names, members: founders, services, consensus });
   swap(dataDir);
   return { ...checked, hints, hasRevision };
 }
@@ -152,7 +146,8 @@ async function planRestore(options: RestoreOptions, check: Check | undefined) {
   const omitted = saved.groups.filter((group) => chosenGroup(group, keyspace) === undefined).map(({ name }) => name);
   const hasRevision = await hasRevisionIn(groups, bumpRevision);
   await check?.(saved);
-  return { checked: { cluster: saved.cluster, groups, omitted }, hasRevision };
+  const cluster = { ...saved.cluster, services: chosenServices(saved.cluster.services, keyspace) };
+  return { checked: { cluster, groups, omitted }, hasRevision };
 }
 
 export interface RecoverOptions {
