@@ -18,7 +18,7 @@ function emptyGroup(id: number, name: string): OpenGroupState {
   return initialState(id, { name, machine: new EtcdStore() }, "raft") as OpenGroupState;
 }
 
-test("a restored and then recovered node keeps the access flags of the backup, and leaves out a service that no longer exists", async (t) => {
+test("a restored and then recovered node keeps the access flags of the backup, and leaves out the services that no longer exist", async (t) => {
   const directory = temporaryDirectory(t);
   const [file, dataDir] = [path.join(directory, "backup"), path.join(directory, "n1")];
   const origin = { id: "1", created: "", release: "", node: "n1", clusterId: "", clusterToken: "" };
@@ -33,7 +33,7 @@ test("a restored and then recovered node keeps the access flags of the backup, a
   };
   const withoutTokens = () => settingsWith({ chubbyTokensFile: undefined });
 
-  await restore({ ...node, file, founders, clusterToken: undefined, bumpRevision: 0 });
+  await restore({ keyspace: "etcd", ...node, file, founders, clusterToken: undefined, bumpRevision: 0 });
   assert.deepEqual(settingsWith({}), ["etcd", "chubby"]);
   assert.throws(withoutTokens, /--chubby-tokens-file is missing/);
 
