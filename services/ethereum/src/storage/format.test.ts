@@ -58,6 +58,14 @@ test("a migration that is interrupted at any write is completed by the next one"
   }
 });
 
+test("blocks that the first release has added after a rollback are migrated too", async (t) => {
+  const expected = await entriesOf(await longChain(t));
+  const store = await inVersion1(expected);
+  await store.write([["mversion", Buffer.from("2")]]);
+  await upgradeStore(store, rules);
+  assert.deepEqual(await entriesOf(store), expected);
+});
+
 test("a store of a later version is refused", async () => {
   const store = new MemoryStore();
   await store.write([["mversion", Buffer.from("3")]]);

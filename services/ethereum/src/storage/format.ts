@@ -5,9 +5,9 @@
 
 import { HostError } from "@quorate/host";
 
-import { decodeExecuted } from "../chain/executed-block.ts";
+import { decodeExecuted, numberOf } from "../chain/executed-block.ts";
 import type { Rules } from "../execution/rules.ts";
-import { logKeys } from "./log-index.ts";
+import { logKeys, sortable } from "./log-index.ts";
 import type { Change, Store } from "./store.ts";
 
 const KEY = "mversion";
@@ -35,7 +35,7 @@ export async function checkVersion(store: Store): Promise<void> {
  * @param onMigration - Called before the blocks of an earlier version are read, which takes a while on a long chain.
  */
 export async function upgradeStore(store: Store, rules: Rules, onMigration?: () => void): Promise<void> {
-  if ((await store.get(KEY)) !== undefined) return;
+  if ((await store.get(KEY)) !== undefined && !(await hasEarlierHead(store, rules))) return;
   const heightsFrom = (gte: string) => store.keys({ gte, lt: "o", limit: BLOCKS_AT_ONCE });
   let keys = await heightsFrom("n");
   if (keys.length > 0) onMigration?.();
@@ -45,6 +45,14 @@ export async function upgradeStore(store: Store, rules: Rules, onMigration?: () 
     await store.write(changes.flat());
   }
   await store.write([[KEY, Buffer.from(VERSION)]]);
+}
+
+/** Whether the first release has added blocks after a rollback. It knows no versions, so it opens any store. */
+async function hasEarlierHead(store: Store, rules: Rules): Promise<boolean> {
+  const hash = await store.get("mhead");
+  const head = hash && (await store.get(`b${Buffer.from(hash).toString()}`));
+  const entry = head && (await store.get(`n${sortable(numberOf(decodeExecuted(head, rules)))}`));
+  return entry !== undefined && entry.length !== HASH_LENGTH;
 }
 
 /**
