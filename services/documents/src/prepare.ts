@@ -65,7 +65,7 @@ export function prepareWith(
     const recordHooks = checkDirectory(host.dataDir, application.hooks, host.logger);
     const documents = new DocumentStore(OPEN_BYTES, { keepsDeleted: settings.documentsKeepDeleted });
     const earlier = earlierEntries(host.dataDir, hasRunIn(host.dataDir));
-    documents.onNewRefusal = earlier.check;
+    documents.onChangedRule = earlier.check;
     const server = serverOf(host, documents, settings, application);
     onServer(server);
     return serviceOf(server, () => {

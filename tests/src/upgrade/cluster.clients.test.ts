@@ -68,6 +68,8 @@ testOnReleases("the services go on after a kill of all nodes, and from a backup"
     await agree(cluster);
     await holder[Symbol.asyncDispose]();
 
+    const needless = await CURRENT.quorate("restore", backup, "--data-dir", cluster.dataDir("n4"), "--keyspace", "a");
+    assert.match(needless.stderr, /has no key spaces/);
     await restoreAll(cluster, backup);
     await checkAll(["n1"]);
     assert.deepEqual(await restOfEtcd(cluster, revision), rest);

@@ -5,82 +5,82 @@ import fs from "node:fs";
 import path from "node:path";
 import { test, type TestContext } from "node:test";
 
+import { close, occupy, ownAddress } from "@quorate/testkit/addresses";
 import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { NAMES, withCluster } from "@quorate/testkit/cluster";
-import { CURRENT, FIRST_RELEASE, testOnReleases } from "@quorate/testkit/releases";
+import { CURRENT, FIRST_RELEASE, LAST_RELEASE, type Release, testOnReleases } from "@quorate/testkit/releases";
 import { until, within } from "@quorate/testkit/wait";
 import { DocumentClient } from "quorate/documents";
+import type { Documents, DocumentsOptions } from "quorate/node";
 
-import { checkDeletions, checkSample, HOOKS, start, typed, write } from "./documents.fixture.ts";
+import { checkDeletions, checkSample, HOOKS, start, write } from "./documents.fixture.ts";
 import { restoreAll, succeeds } from "./services.fixture.ts";
 
+const ASKS = /does not say which release.*write 0 into \S+documents-since.*take a backup/;
+
+/** Starts documents on a directory, and resolves to the message with which they stop. */
+async function failureOn(t: TestContext, options: DocumentsOptions): Promise<string> {
+  const failure = Promise.withResolvers<Error>();
+  start(t, CURRENT, { ...options, onFatal: failure.resolve }).catch(failure.resolve);
+  return (await within("the documents stop", failure.promise)).message;
+}
+
 testOnReleases("documents open with their versions, deletions, revocations and pending changes", async (release, t) => {
-  const dataDir = temporaryDirectory(t);
+  const [folder, host] = [temporaryDirectory(t), ownAddress()];
+  const members = { n1: `${host}:7501` };
+  const [backup, original] = [path.join(folder, "backup"), path.join(folder, "old")];
   // The documents take a checkpoint after a sixteenth of `checkpointBytes`.
-  const old = await start(t, release, { ...HOOKS, dataDir, flags: { checkpointBytes: 16 * 65_536 } });
+  const options = { ...HOOKS, name: "n1", members, dataDir: original, flags: { checkpointBytes: 16 * 65_536 } };
+  const old = await start(t, release, options);
   await write(old, release, "snapshot");
   await old.content().write("padding", { text: "x".repeat(100_000) });
-  await until(() => fs.readdirSync(path.join(dataDir, "wal")).some((file) => /^checkpoint-40-.*ckpt$/.test(file)));
+  await until(() => fs.readdirSync(path.join(original, "wal")).some((file) => /^checkpoint-40-.*ckpt$/.test(file)));
   await write(old, release, "log");
   await old.close({ timeoutMs: 500 });
+  for (const _attempt of [1, 2]) assert.match(await failureOn(t, options), ASKS);
 
-  const documents = await start(t, CURRENT, { ...HOOKS, dataDir });
+  const dataDir = release === FIRST_RELEASE ? path.join(folder, "restored") : original;
+  if (release === FIRST_RELEASE) {
+    const again = await start(t, release, { ...options, flags: { host, portBase: 7500 } });
+    await succeeds(release, "backup", backup, "--endpoints", `${host}:7500`);
+    await again.close({ timeoutMs: 500 });
+    await succeeds(CURRENT, "restore", backup, "--data-dir", dataDir, "--cluster", `n1=${members.n1}`);
+  } else fs.writeFileSync(path.join(dataDir, "documents-since"), "0\n");
+  const documents = await start(t, CURRENT, { ...options, dataDir });
   await checkDeletions(documents, release);
   await documents.close({ timeoutMs: 500 });
-  await checkSample(t, { dataDir });
+  await checkSample(t, { name: "n1", members, dataDir });
 });
 
-/** Starts documents on a directory, and resolves to the error with which they stop. */
-function failureOn(t: TestContext, dataDir: string): Promise<Error> {
-  const failure = Promise.withResolvers<Error>();
-  start(t, CURRENT, { dataDir, onFatal: failure.resolve }).catch(failure.resolve);
-  return within("the documents stop", failure.promise);
-}
-
-/** Lets the first release accept an edit of a deleted document. */
-async function editAfterDeletion(t: TestContext, dataDir: string): Promise<void> {
-  const old = await start(t, FIRST_RELEASE, { dataDir });
-  await old.content().write("page", { text: "secret" });
-  await old.delete("page");
-  await old.close();
-  // The operator tries the upgrade, and rolls it back.
-  const upgraded = await start(t, CURRENT, { dataDir });
-  assert.equal(await upgraded.content().text("page"), undefined);
-  await upgraded.close();
-  const again = await start(t, FIRST_RELEASE, { dataDir });
-  await again.content().apply("page", typed("kept"));
-  await again.close();
-}
-
-test("an edit that the first release has accepted after a deletion is not dropped, and a backup carries it over", async (t) => {
-  const folder = temporaryDirectory(t);
-  const [dataDir, restored, backup] = [path.join(folder, "old"), path.join(folder, "new"), path.join(folder, "backup")];
-  await editAfterDeletion(t, dataDir);
-  for (const _attempt of [1, 2]) {
-    assert.match(
-      (await failureOn(t, dataDir)).message,
-      /a change of "page" that release 2b3b313b has accepted.*backup/,
-    );
-  }
-  await withCluster({ names: [], services: "documents", program: FIRST_RELEASE.command }, async (cluster) => {
-    cluster.launch("n1", { "--data-dir": dataDir, "--cluster": undefined });
-    await cluster.serving("n1");
-    await succeeds(FIRST_RELEASE, "backup", backup, "--endpoints", cluster.http("n1"));
-  });
-  await succeeds(CURRENT, "restore", backup, "--data-dir", restored);
-  assert.equal(await (await start(t, CURRENT, { dataDir: restored })).content().text("page"), "kept");
-});
-
-test("the operator can say that a later release wrote such an edit, which then stays refused", async (t) => {
+testOnReleases("a log without deletions needs no step, but one after a rollback is noticed", async (release, t) => {
   const dataDir = temporaryDirectory(t);
-  await editAfterDeletion(t, dataDir);
-  const [, file] = /write 0 into (\S+),/.exec((await failureOn(t, dataDir)).message) ?? [];
-  fs.writeFileSync(file!, "0\n");
-  for (const _start of [1, 2, 3]) {
-    await using documents = await start(t, CURRENT, { dataDir });
-    assert.equal(await documents.content().text("page"), undefined);
-  }
+  const use = async (each: Release, work: (documents: Documents) => Promise<unknown>) => {
+    await using documents = await start(t, each, { dataDir });
+    await work(documents);
+  };
+  await use(release, (documents) => documents.content().write("page", { text: "kept" }));
+  await use(CURRENT, async (documents) => assert.equal(await documents.content().text("page"), "kept"));
+  await use(release, (documents) => documents.delete("page"));
+  assert.match(await failureOn(t, { dataDir }), ASKS);
 });
+
+test("this release's own deletions never stop it, not even after a start that has failed", () =>
+  withCluster({ names: ["n1"], services: "etcd,documents", program: LAST_RELEASE.command }, async (cluster) => {
+    const client = new DocumentClient({ endpoints: [cluster.http("n1")] });
+    cluster.program = CURRENT.command;
+    for (const name of ["a", "b"]) {
+      await cluster.kill("n1");
+      const taken = await occupy(cluster.host, cluster.base("n1") + 2);
+      assert.notEqual(await cluster.launch("n1").ended(), 0);
+      await close(taken);
+      await cluster.start("n1");
+      await client.write(name, { text: "secret" });
+      await succeeds(CURRENT, "documents", "delete", name, "--endpoints", cluster.http("n1"));
+    }
+    await cluster.kill("n1");
+    await cluster.start("n1");
+    assert.deepEqual([await client.text("a"), await client.text("b")], [undefined, undefined]);
+  }));
 
 test("members whose checkpoints have different deletions of the first release agree after a backup and a restore", () => {
   const flags = ["--checkpoint-bytes", String(16 * 65_536)];

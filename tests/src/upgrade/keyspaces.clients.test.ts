@@ -1,6 +1,7 @@
 /** The first release had a transactions service with key spaces. A backup carries their keys over. */
 
 import assert from "node:assert/strict";
+import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 
@@ -19,7 +20,12 @@ interface OldTransactions {
 
 test("a node refuses a directory with key spaces, and a backup makes each of them a cluster's etcd", () => {
   const flags = ["--keyspaces", "orders,stock"];
-  const options = { names: ["n1"], services: "etcd,transactions", flags, program: FIRST_RELEASE.command } as const;
+  const options = {
+    names: ["n1"],
+    services: "etcd,chubby,transactions",
+    flags,
+    program: FIRST_RELEASE.command,
+  } as const;
   return withCluster(options, async (old) => {
     const { Transactions } = FIRST_RELEASE.load<{ Transactions: new (options: object) => OldTransactions }>(
       "quorate/transactions",
@@ -55,6 +61,8 @@ test("a node refuses a directory with key spaces, and a backup makes each of the
       const dataDir = path.join(old.directory, name);
       const output = await succeeds(CURRENT, "restore", backup, "--data-dir", dataDir, "--keyspace", name);
       assert.match(output, /Not restored, so keep the backup: .*transactions/);
+      const { services } = JSON.parse(fs.readFileSync(path.join(dataDir, "cluster.json"), "utf8"));
+      assert.equal(services.includes("chubby"), name === "etcd");
       await withCluster({ names: [] }, async (cluster) => {
         cluster.launch("n1", { "--data-dir": dataDir, "--cluster": undefined });
         await cluster.serving("n1");

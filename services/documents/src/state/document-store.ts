@@ -85,8 +85,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   onAwaited: (name: string) => void = () => {};
   /** Called whenever this node applies a confirmation of the `change` hook. It is not part of the replicated state. */
   onDelivered: (receipt: Receipt) => void = () => {};
-  /** Called when a change is refused that the first release would have accepted. See log/earlier-entries.ts. */
-  onNewRefusal: (name: string, timeMs: number) => void = () => {};
+  /** Called after a command that the first release applied in another way. See log/earlier-entries.ts. */
+  onChangedRule: (timeMs: number) => void = () => {};
   /** Called when a snapshot has replaced all documents, before any later change. */
   onInstall: () => void = () => {};
   /**
@@ -409,14 +409,9 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     this.count(this.documents.get(command.name), -1);
     const result = command.type === "edit" ? this.edit(command, timeMs) : this.manage(command, timeMs);
     this.count(this.documents.get(command.name), 1);
-    if (result.type === "refused" && this.isNewRefusal(command.name, result.reason))
-      this.onNewRefusal(command.name, timeMs);
+    const isDeletion = command.type === "delete" || command.type === "deleteDamaged";
+    if (isDeletion || (result.type === "refused" && result.reason === "tooManyVersions")) this.onChangedRule(timeMs);
     return result;
-  }
-
-  private isNewRefusal(name: string, reason: string): boolean {
-    // The first release did not count the deletion of a missing document, so a later write met no conflict there.
-    return reason === "deleted" || reason === "tooManyVersions" || (reason === "conflict" && this.isDeleted(name));
   }
 
   /** Adds a document to the totals, or subtracts it. */
