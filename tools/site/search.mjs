@@ -21,6 +21,8 @@ export function searchOptions() {
     if (!listed.has(page)) return "";
     // Of the API reference, keep the names of the exports and of their methods.
     if (page.startsWith("api/")) return headings(markdown, /^(##? .*|### \w+\(\).*)$/gm);
+    // The changelog's steps name calls and flags that are gone, so a search should not lead there.
+    if (page.includes("CHANGELOG")) return headings(markdown, /^##? .*$/gm);
     return forUsers.has(page) ? markdown.replaceAll(MEASURED, "") : headings(markdown, /^# .*/m);
   };
   return {
