@@ -78,8 +78,9 @@ export interface ServiceModule<S = object> {
   /**
    * Returns an empty state machine for the group `groupId + index`, which is used to read a stopped node's data.
    * Returns undefined if that id has no replicated log. Required if the service has `engines`.
+   * @param dataDir - The directory whose log the machine will apply, if it gets more than a snapshot.
    */
-  readonly machine?: (index: number) => ServiceMachine | undefined;
+  readonly machine?: (index: number, dataDir?: string) => ServiceMachine | undefined;
   /**
    * Reads a snapshot file of the system that this service replaces, such as etcd, for `quorate restore`. Returns
    * undefined if the file has another format.

@@ -65,6 +65,7 @@ export function prepareWith(
     const recordHooks = checkDirectory(host.dataDir, application.hooks, host.logger);
     const documents = new DocumentStore(OPEN_BYTES, { keepsDeleted: settings.documentsKeepDeleted });
     const earlier = earlierEntries(host.dataDir, hasRunIn(host.dataDir));
+    earlier.beginStart();
     documents.onChangedRule = earlier.check;
     const server = serverOf(host, documents, settings, application);
     onServer(server);
@@ -159,8 +160,11 @@ function serviceOf(server: DocumentServer, onStarted: () => void): ThreadService
   };
 }
 
-export function machine(index: number): DocumentStore | undefined {
+export function machine(index: number, dataDir?: string): DocumentStore | undefined {
+  if (index !== 0) return undefined;
   // An offline tool does not know whether the node is configured to keep deleted content, so it keeps that content to
   // be safe. The node frees it later if its settings say so.
-  return index === 0 ? new DocumentStore(undefined, { keepsDeleted: true }) : undefined;
+  const documents = new DocumentStore(undefined, { keepsDeleted: true });
+  if (dataDir !== undefined) documents.onChangedRule = earlierEntries(dataDir, hasRunIn(dataDir)).check;
+  return documents;
 }

@@ -37,6 +37,7 @@ testOnReleases("documents open with their versions, deletions, revocations and p
   await until(() => fs.readdirSync(path.join(original, "wal")).some((file) => /^checkpoint-40-.*ckpt$/.test(file)));
   await write(old, release, "log");
   await old.close({ timeoutMs: 500 });
+  assert.match((await CURRENT.quorate("recover", "--data-dir", original, "--as", "n1")).stderr, ASKS);
   for (const _attempt of [1, 2]) assert.match(await failureOn(t, options), ASKS);
 
   const dataDir = release === FIRST_RELEASE ? path.join(folder, "restored") : original;
@@ -80,6 +81,8 @@ test("this release's own deletions never stop it, not even after a start that ha
     await cluster.kill("n1");
     await cluster.start("n1");
     assert.deepEqual([await client.text("a"), await client.text("b")], [undefined, undefined]);
+    await cluster.kill("n1");
+    await succeeds(CURRENT, "recover", "--data-dir", cluster.dataDir("n1"), "--as", "n1");
   }));
 
 test("members whose checkpoints have different deletions of the first release agree after a backup and a restore", () => {

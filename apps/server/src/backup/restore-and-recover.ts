@@ -269,7 +269,7 @@ export async function recover(
  * `valuesFrom`.
  */
 async function readRepaired({ dataDir, valuesFrom = [], omitDamaged = false }: RecoverOptions): Promise<Survivor> {
-  const kindOf = await groupKinds();
+  const kindOf = await groupKinds(dataDir);
   const donors: Survivor[] = [];
   try {
     // The directories that supply replacement values may be damaged too. That is safe, because values are matched by

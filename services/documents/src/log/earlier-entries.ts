@@ -25,6 +25,10 @@ export interface EarlierEntries {
    * @throws HostError if that release may have written it.
    */
   readonly check: (timeMs: number) => void;
+  /**
+   * Removes the id from the file, because this start changes it too, and may fail before it has recorded the new one.
+   */
+  readonly beginStart: () => void;
   /** Writes the file. Call it once the node has started. */
   readonly record: () => void;
 }
@@ -36,8 +40,6 @@ export function earlierEntries(dataDir: string, hasRun: boolean): EarlierEntries
   const [time = "", run] = existsSync(file) ? readFileSync(file, "utf8").trim().split(" ") : [];
   const isKnown = time !== "" && (run === undefined || run === lastRun());
   const sinceMs = isKnown ? Number(time) : hasRun ? Date.now() : 0;
-  // This start changes the id too, and may fail before it has recorded the new one.
-  if (isKnown && run !== undefined) replaceFile(file, `${sinceMs}\n`);
   return {
     check(timeMs) {
       if (timeMs >= sinceMs) return;
@@ -46,6 +48,9 @@ export function earlierEntries(dataDir: string, hasRun: boolean): EarlierEntries
         `If it was 75ef17e06 or a later one, write 0 into ${file} and start again. ` +
         "If it was 2b3b313b, start that again, take a backup, and restore it with this release";
       throw new HostError({ code: "halted", group: "documents", reason });
+    },
+    beginStart() {
+      if (isKnown && run !== undefined) replaceFile(file, `${sinceMs}\n`);
     },
     record: () => replaceFile(file, `${sinceMs} ${lastRun()}\n`),
   };
