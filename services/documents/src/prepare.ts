@@ -15,7 +15,7 @@ import { DocumentServer, type DocumentServerOptions, randomId } from "./gateway/
 import { checkDirectory, hasRunIn } from "./hooks/allowed-hooks.ts";
 import type { Hooks } from "./hooks/hooks.ts";
 import { ClusterLog } from "./log/cluster-log.ts";
-import { earlierEntries } from "./log/earlier-entries.ts";
+import { earlierEntryCheck, markNewMember } from "./log/earlier-entries.ts";
 import { documentOperations } from "./operations.ts";
 import { type Peers, peerMessageCodec, PeerLink, type PeerVocabulary } from "./rooms/peer-link.ts";
 import type { DocumentsSettings } from "./settings.ts";
@@ -64,13 +64,12 @@ export function prepareWith(
     const application = applicationOf(settings, hooks);
     const recordHooks = checkDirectory(host.dataDir, application.hooks, host.logger);
     const documents = new DocumentStore(OPEN_BYTES, { keepsDeleted: settings.documentsKeepDeleted });
-    const earlier = earlierEntries(host.dataDir, hasRunIn(host.dataDir));
-    earlier.beginStart();
-    documents.onChangedRule = earlier.check;
+    const hasRun = hasRunIn(host.dataDir);
+    documents.onEarlierEntry = earlierEntryCheck(host.dataDir, hasRun);
     const server = serverOf(host, documents, settings, application);
     onServer(server);
     return serviceOf(server, () => {
-      earlier.record();
+      if (!hasRun) markNewMember(host.dataDir);
       recordHooks();
     });
   };
@@ -165,6 +164,6 @@ export function machine(index: number, dataDir?: string): DocumentStore | undefi
   // An offline tool does not know whether the node is configured to keep deleted content, so it keeps that content to
   // be safe. The node frees it later if its settings say so.
   const documents = new DocumentStore(undefined, { keepsDeleted: true });
-  if (dataDir !== undefined) documents.onChangedRule = earlierEntries(dataDir, hasRunIn(dataDir)).check;
+  if (dataDir !== undefined) documents.onEarlierEntry = earlierEntryCheck(dataDir, hasRunIn(dataDir));
   return documents;
 }

@@ -16,7 +16,7 @@ import type { Documents, DocumentsOptions } from "quorate/node";
 import { checkDeletions, checkSample, HOOKS, start, write } from "./documents.fixture.ts";
 import { restoreAll, succeeds } from "./services.fixture.ts";
 
-const ASKS = /does not say which release.*write 0 into \S+documents-since.*take a backup/;
+const ASKS = /does not say which release.*empty file \S+documents-after-2b3b313b.*take a backup/;
 
 /** Starts documents on a directory, and resolves to the message with which they stop. */
 async function failureOn(t: TestContext, options: DocumentsOptions): Promise<string> {
@@ -46,7 +46,7 @@ testOnReleases("documents open with their versions, deletions, revocations and p
     await succeeds(release, "backup", backup, "--endpoints", `${host}:7500`);
     await again.close({ timeoutMs: 500 });
     await succeeds(CURRENT, "restore", backup, "--data-dir", dataDir, "--cluster", `n1=${members.n1}`);
-  } else fs.writeFileSync(path.join(dataDir, "documents-since"), "0\n");
+  } else fs.writeFileSync(path.join(dataDir, "documents-after-2b3b313b"), "");
   const documents = await start(t, CURRENT, { ...options, dataDir });
   await checkDeletions(documents, release);
   await documents.close({ timeoutMs: 500 });
@@ -83,6 +83,19 @@ test("this release's own deletions never stop it, not even after a start that ha
     assert.deepEqual([await client.text("a"), await client.text("b")], [undefined, undefined]);
     await cluster.kill("n1");
     await succeeds(CURRENT, "recover", "--data-dir", cluster.dataDir("n1"), "--as", "n1");
+  }));
+
+test("during a rolling upgrade from the first release, its deletion stops the others before they drop an edit", () =>
+  withCluster({ services: "documents", program: FIRST_RELEASE.command }, async (cluster) => {
+    const client = new DocumentClient({ endpoints: [cluster.http("n3")] });
+    await client.write("page", { text: "old" });
+    cluster.program = CURRENT.command;
+    for (const name of ["n1", "n2"] as const) {
+      await cluster.kill(name);
+      await cluster.start(name);
+    }
+    await FIRST_RELEASE.quorate("documents", "delete", "page", "--endpoints", cluster.http("n3"));
+    await until(() => ASKS.test(cluster.log("n1")) || ASKS.test(cluster.log("n2")));
   }));
 
 test("members whose checkpoints have different deletions of the first release agree after a backup and a restore", () => {

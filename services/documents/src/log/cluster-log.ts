@@ -7,7 +7,7 @@ import type { Group } from "@quorate/host";
 import { encode } from "@quorate/kernel";
 import { type CallableGroup, type Clock, GroupCalls, Quota, type Reply } from "@quorate/service";
 
-import { commandCodec, type DocumentCommand, type DocumentResult } from "../state/commands.ts";
+import { commandCodec, type DocumentCommand, type DocumentResult, isDeletion } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { type DocumentLog, isRefused, type LogListener, NOT_EXECUTED } from "./log.ts";
 
@@ -104,7 +104,10 @@ export class ClusterLog implements DocumentLog {
   /** Executes a command atomically and at most once. If it is split into parts, later commands may overtake it. */
   execute(command: DocumentCommand, reply: Reply<DocumentResult>): void {
     const bytes = encode(commandCodec, command);
-    if (bytes.length <= this.partBytes) this.calls.execute(bytes, reply);
+    // Earlier releases used parts only for long commands. So a single part, which they all execute, shows that none of
+    // them has written a command whose meaning has changed. See earlier-entries.ts.
+    const hasChangedMeaning = isDeletion(command) || command.type === "keep";
+    if (bytes.length <= this.partBytes && !hasChangedMeaning) this.calls.execute(bytes, reply);
     else this.executeParts(this.options.randomId(), 0, bytes, reply);
   }
 

@@ -183,6 +183,11 @@ export function tagOf(type: DocumentCommand["type"]): number {
 
 export const commandCodec: Codec<DocumentCommand> = union<DocumentCommand>(COMMANDS);
 
+export function isDeletion(command: DocumentCommand): boolean {
+  const { type } = command.type === "awaited" ? command.command : command;
+  return type === "delete" || type === "deleteDamaged";
+}
+
 /**
  * Whether this release understands a command. A long command is judged by its first part, which begins with the
  * command's tag.

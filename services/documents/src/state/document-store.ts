@@ -31,6 +31,7 @@ import {
   type DocumentResult,
   type Edit,
   type EditResult,
+  isDeletion,
   isKnown,
   type Load,
   type Replace,
@@ -85,8 +86,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   onAwaited: (name: string) => void = () => {};
   /** Called whenever this node applies a confirmation of the `change` hook. It is not part of the replicated state. */
   onDelivered: (receipt: Receipt) => void = () => {};
-  /** Called after a command that the first release applied in another way. See log/earlier-entries.ts. */
-  onChangedRule: (timeMs: number) => void = () => {};
+  /** Called after an earlier release's command whose meaning has changed. See log/earlier-entries.ts. */
+  onEarlierEntry: () => void = () => {};
   /** Called when a snapshot has replaced all documents, before any later change. */
   onInstall: () => void = () => {};
   /**
@@ -124,8 +125,17 @@ export class DocumentStore implements StateMachine<DocumentResult> {
 
   apply(command: Uint8Array, { timeMs }: Pick<Applied, "timeMs">): DocumentResult {
     this.partial.expire(timeMs);
+    return this.run(command, timeMs, { isPlain: true });
+  }
+
+  /** @param isPlain - Whether the command is a log entry of its own, and has not come in parts. */
+  private run(bytes: Uint8Array, timeMs: number, { isPlain = false } = {}): DocumentResult {
     try {
-      return this.execute(decode(commandCodec, command), timeMs);
+      const command = decode(commandCodec, bytes);
+      const result = this.execute(command, timeMs);
+      const isOverLimit = result.type === "refused" && result.reason === "tooManyVersions";
+      if (isPlain && (isOverLimit || isDeletion(command))) this.onEarlierEntry();
+      return result;
     } catch (error) {
       if (!(error instanceof MalformedInput)) throw error;
       return refused("malformed", "the command is malformed");
@@ -376,7 +386,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     }
     if (command.type === "part") {
       if (!this.partial.add({ ...command, timeMs })) return refused("incomplete", "parts are missing");
-      return command.isLast ? this.apply(this.partial.take(command.id), { timeMs }) : DONE;
+      return command.isLast ? this.run(this.partial.take(command.id), timeMs) : DONE;
     }
     if (command.type === "awaited") return this.awaited(command.command, command.context, timeMs);
     if (command.type === "revoke") {
@@ -409,8 +419,6 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     this.count(this.documents.get(command.name), -1);
     const result = command.type === "edit" ? this.edit(command, timeMs) : this.manage(command, timeMs);
     this.count(this.documents.get(command.name), 1);
-    const isDeletion = command.type === "delete" || command.type === "deleteDamaged";
-    if (isDeletion || (result.type === "refused" && result.reason === "tooManyVersions")) this.onChangedRule(timeMs);
     return result;
   }
 
