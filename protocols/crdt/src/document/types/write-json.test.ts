@@ -111,6 +111,12 @@ test("the JSON of an editor that has a form of its own is refused, also for an e
   const root = { type: "root", version: 1, direction: null, format: "", indent: 0, children };
   assert.throws(() => write(new Y.Doc(), { root }), /Lexical's own JSON/);
   assert.throws(() => write(new Y.Doc(), { root: { type: "doc", content: children } }), /has the field "version"/);
+  assert.throws(() => write(new Y.Doc(), { default: { root } }), /Lexical's own JSON/);
+  const delta = { ops: [{ insert: "Hello", attributes: { bold: true } }, { insert: "\n" }] };
+  for (const content of [delta, { quill: delta }, { quill: delta.ops }]) {
+    assert.throws(() => write(new Y.Doc(), content as Json), /Quill's own JSON/);
+  }
+  write(new Y.Doc(), { ops: [{ insert: "row", table: "users" }], log: { ops: [] } });
   // Slate and BlockNote have an array of blocks.
   assert.throws(() => write(new Y.Doc(), children), /must be an object with the roots/);
 

@@ -13,10 +13,10 @@ import type { Doc } from "../core/doc.ts";
 import { DocumentError } from "../core/errors.ts";
 import type { Store } from "../core/store.ts";
 import { Draft, type Input } from "./draft.ts";
+import { checkEditorForms } from "./editor-forms.ts";
 import {
   branchJson,
   checkDepth,
-  contentOf,
   elementOf,
   type Form,
   formOf,
@@ -65,10 +65,7 @@ export function writeContent(doc: Doc, content: Json): void {
     throw malformed('the content needs the name of its root, such as { "default": { "type": "doc", … } }');
   }
   const { store } = doc;
-  // Lexical's own JSON would be stored as a map with the key "children", which Lexical shows as an empty page.
-  if (isLexicalRoot(content["root"]) && !isLexicalRoot(contentOf(doc)["root"])) {
-    throw malformed("this is Lexical's own JSON: convert it to a Yjs update with @lexical/yjs, and pass that instead");
-  }
+  checkEditorForms(doc, content);
   checkNesting(content, 0);
   const writer = new JsonWriter(doc);
   doc.transact(() => {
@@ -250,11 +247,6 @@ class JsonWriter {
     const { store } = this;
     return item !== undefined && store.kind(item) === TYPE ? (store.content[item] as Branch) : undefined;
   }
-}
-
-/** Whether a value is the root node of Lexical's `editorState.toJSON()`. */
-function isLexicalRoot(value: Json = null): boolean {
-  return isObject(value) && value["type"] === "root" && Array.isArray(value["children"]) && "version" in value;
 }
 
 /** Chooses the shared type for a new node. Lexical's nodes are recognised by `__type`, and Slate's by `type`. */
