@@ -87,7 +87,7 @@ for (const [place, code, given] of [
 test("the hooks fill the columns for JSON and text of an existing row", async (t) => {
   await pool.query("ALTER TABLE documents RENAME TO pages; ALTER TABLE pages RENAME name TO id");
   await pool.query("ALTER TABLE pages ADD tree jsonb, ADD words text");
-  const { hooks } = await runBlock<{ hooks: Hooks }>(`const hooks = ${blockWith("columns:", DATABASE)}`, {
+  const { hooks } = await runBlock<{ hooks: Hooks }>(`const hooks = ${blockWith('json: "tree"', DATABASE)}`, {
     pool,
     postgresHooks,
   });
@@ -218,4 +218,26 @@ test("in a browser, CodeMirror and the program with a copy both edit an existing
   await until(async () => (await content.text("notes")) === "legacy!");
   await openPage(blockWith("yjsReplica", GUIDE));
   await editor.getByText("Hello").waitFor();
+});
+
+test("a row that has only JSON or text is neither taken for an empty document nor overwritten", async (t) => {
+  await pool.query("ALTER TABLE documents RENAME TO pages; ALTER TABLE pages RENAME name TO id");
+  await pool.query("ALTER TABLE pages ADD tree jsonb DEFAULT '{}', ADD words text DEFAULT ''");
+  const tree = { type: "doc", content: [{ type: "paragraph", content: [{ type: "text", text: "precious" }] }] };
+  await pool.query("INSERT INTO pages (id, tree) VALUES ('json', $1), ('new', DEFAULT)", [tree]);
+  await pool.query("INSERT INTO pages (id, words) VALUES ('text', 'precious')");
+  const hooks = postgresHooks(pool, { table: "pages", columns: { name: "id", json: "tree", text: "words" } });
+  const change = (document: string) => hooks.change({ document, update: Uint8Array.of(0, 0), version: 1 });
+  for (const document of ["json", "text"]) {
+    await assert.rejects(hooks.load({ document }), /has content in "tree" or "words", but none in "data"/);
+    await assert.rejects(change(document), /import it first/);
+  }
+  assert.equal(await postgres.sql("SELECT count(*)::int FROM pages p WHERE p::text LIKE '%precious%'"), 2);
+  assert.equal(await hooks.load({ document: "new" }), undefined);
+  await change("new");
+
+  await runBlock(blockWith("data IS NULL", DATABASE), { Documents, pool, postgresHooks });
+  await pool.query("DROP SCHEMA quorate_documents CASCADE");
+  const { content } = await startInstance(t, { database: pool, ...hooks });
+  assert.deepEqual(await content.json("json"), { default: tree });
 });

@@ -62,11 +62,24 @@ test("a row is overwritten unread only by a later version than all that it has",
   assert.equal(withContent({ update: table.rows.get(document)!.data }).text, "abcd");
 });
 
-test("a row that was never imported gets the document's content, and not a mixture", async () => {
-  const table = new Table();
-  table.set(document, typed(new Y.Doc(), "Price: 10"));
-  await postgresHooks(table).change({ document, update: typed(new Y.Doc(), "Price: 20"), version: 1 });
-  assert.equal(withContent({ update: table.rows.get(document)!.data }).text, "Price: 20");
+test("a row with edits that the document lacks stays, until the document has them or is deleted", async () => {
+  const [table, ours, theirs] = [new Table(), new Y.Doc(), new Y.Doc()];
+  const { change } = postgresHooks(table);
+  const text = () => withContent({ update: table.rows.get(document)!.data }).text;
+  await change({ document, update: typed(ours, "a"), version: 1 });
+  Y.applyUpdate(theirs, table.rows.get(document)!.data);
+  table.set(document, typed(theirs, "b"));
+  await assert.rejects(change({ document, update: typed(ours, "b"), version: 2 }), /edits that the document lacks/);
+  assert.equal(text(), "ab");
+  Y.applyUpdate(ours, table.rows.get(document)!.data);
+  await change({ document, update: typed(ours, "c"), version: 3 });
+  assert.equal(text(), "abbc");
+
+  table.set(document, typed(new Y.Doc(), "never imported"));
+  await assert.rejects(change({ document, update: typed(ours, "d"), version: 4 }), /edits that the document lacks/);
+  ours.getText("text").delete(0, 5);
+  await change({ document, update: typed(ours, ""), version: 5, isDeleted: true });
+  assert.equal(text(), "");
 });
 
 test("a late call does not undo a deletion", async () => {

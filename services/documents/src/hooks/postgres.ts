@@ -43,17 +43,19 @@ interface Database {
 const ATTEMPTS = 10;
 /** The hooks remember their last write for this many documents. */
 const REMEMBERED = 10_000;
+const IMPORT = 'import it first, as "Import rows that have only JSON" in the guide shows, or empty the row';
+const MERGE = "stop the row's other writer, and merge its value with documents.content().apply, or empty the row";
 
 /**
- * The hooks `load` and `change` for a table of documents. A change overwrites its row, unless that has a later state,
- * so a late or repeated call loses nothing. Other columns stay as they are. A deleted document keeps its row, without
- * content, but gets no new row.
+ * The hooks `load` and `change` for a table of documents. A change overwrites its row only with a later state of the
+ * same document, so neither a late call nor another writer of the row loses anything. Other columns stay as they are. A
+ * deleted document keeps its row, without content, but gets no new row.
  *
- * @throws the driver's error, when a hook is called. A failed `change` may have written its row, and the node calls it
- *   again.
+ * @throws the driver's error, when a hook is called, or an Error if the row has content that the export would destroy.
+ *   A failed `change` may have written its row, and the node calls it again.
  * @example
  * // CREATE TABLE documents (name text PRIMARY KEY, data bytea);
- * await Documents.start({ database: pool, ...postgresHooks(pool) });
+ * await Documents.start({ database: pool, authenticate, ...postgresHooks(pool) });
  */
 export function postgresHooks(
   database: Database,
@@ -68,11 +70,12 @@ export function postgresHooks(
   const table = given.split(".").map(quoted).join(".");
   const [name, data] = [quoted(columns.name ?? "name"), quoted(columns.data ?? "data")];
   const forms = (["json", "text"] as const).filter((form) => columns[form] !== undefined);
-  const written = [data, ...forms.map((form) => quoted(columns[form]!))];
+  const others = forms.map((form) => quoted(columns[form]!));
+  const written = [data, ...others];
   const places = written.map((_, index) => `$${index + 2}`).join();
   // Base64 is a third shorter than the hexadecimal form in which the driver would receive the bytes.
-  const select = `SELECT xmin::text, CASE WHEN xmin::text <> $2 THEN encode(${data}, 'base64') END AS data
-    FROM ${table} WHERE ${name} = $1`;
+  const select = `SELECT xmin::text, CASE WHEN xmin::text <> $2 THEN encode(${data}, 'base64') END AS data,
+    ${needsImport(data, others)} AS "needsImport" FROM ${table} WHERE ${name} = $1`;
   const insert = `INSERT INTO ${table} (${name}, ${written.join()}) VALUES ($1, ${places})
     ON CONFLICT (${name}) DO NOTHING RETURNING xmin::text`;
   const replace = `UPDATE ${table} SET (${written.join()}) = ROW(${places})
@@ -88,7 +91,10 @@ export function postgresHooks(
   /** Reads a row, but leaves out its content if it still has the given `xmin`. */
   const rowOf = async (document: string, xmin = ""): Promise<Row | undefined> => {
     const { rows } = await database.query(select, [document, xmin]);
-    const found = rows[0] as { readonly data: string | null; readonly xmin: string } | undefined;
+    const found = rows[0] as SelectedRow | undefined;
+    if (found?.needsImport === true) {
+      throw new Error(`the row of ${document} has content in ${others.join(" or ")}, but none in ${data}: ${IMPORT}`);
+    }
     return found && { ...found, data: found.data ? Buffer.from(found.data, "base64") : null };
   };
   return {
@@ -100,7 +106,8 @@ export function postgresHooks(
         // The application may have deleted the row already, for example through ON DELETE CASCADE. It must not come
         // back.
         if (row === undefined && isDeleted) return;
-        const whole = row?.data ? latestOf(update, row.data) : update;
+        const whole = row?.data ? latestOf(update, row.data, isDeleted) : update;
+        if (whole === undefined) throw new Error(`the row of ${document} has edits that the document lacks: ${MERGE}`);
         const content = withContent({ update: whole });
         const derived = forms.map((form) => columnOf(content, form));
         const values = [document, Buffer.from(whole.buffer, whole.byteOffset, whole.length), ...derived];
@@ -132,13 +139,29 @@ interface Row {
   readonly xmin: string;
 }
 
+interface SelectedRow {
+  /** The content in Base64. */
+  readonly data: string | null;
+  readonly xmin: string;
+  readonly needsImport: boolean | null;
+}
+
+/** Returns the SQL condition for a row whose only content is in the `others` columns, which the hooks only write. */
+function needsImport(data: string, others: readonly string[]): string {
+  const hasContent = others.map((column) => `${column}::text NOT IN ('', '{}', 'null')`).join(" OR ") || "false";
+  return `CASE WHEN length(${data}) > 0 THEN false ELSE ${hasContent} END`;
+}
+
 /**
- * Returns what a row must hold. All states of a document come from one log, so a later one includes each earlier one. A
- * row that neither includes the update nor is included in it is no state of this document, and is overwritten too.
+ * Returns what a row must hold. All states of a document come from one log, so a later one includes each earlier one.
+ * If neither includes the other, the row has edits from elsewhere. Only a deletion may overwrite those, so the result
+ * is otherwise undefined.
  * @throws DocumentError if the row is not a valid update.
  */
-function latestOf(update: Uint8Array, row: Uint8Array): Uint8Array {
-  return !includes(copyOf(update), row) && includes(copyOf(row), update) ? row : update;
+function latestOf(update: Uint8Array, row: Uint8Array, isDeleted: boolean): Uint8Array | undefined {
+  if (includes(copyOf(update), row)) return update;
+  if (includes(copyOf(row), update)) return row;
+  return isDeleted ? update : undefined;
 }
 
 /**
