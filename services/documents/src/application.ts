@@ -3,8 +3,7 @@
  * settings, and from the program that embeds the node.
  */
 
-import { readFileSync } from "node:fs";
-
+import { readTextFile } from "@quorate/net/text-file";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 
 import { type Access, hookAccess, openAccess, tokenAccess } from "./gateway/access.ts";
@@ -71,7 +70,7 @@ function verifierOf(settings: DocumentsSettings): VerifyToken | undefined {
 
 function fromFile<T>(flag: string, file: string, parse: (text: string) => T): T {
   try {
-    return parse(readFileSync(file, "utf8").trim());
+    return parse(readTextFile(file).trim());
   } catch (error) {
     throw unusable(`${flag}: ${file} cannot be used: ${reasonOf(error)}`, error);
   }

@@ -3,9 +3,11 @@
  * undelivered`.
  */
 
-import { buffer, text as readText } from "node:stream/consumers";
+import { buffer } from "node:stream/consumers";
 
 import { contentOf, type Doc, erasureOf, includes, SharedText, textOf } from "@quorate/crdt/document";
+import { messageOf } from "@quorate/kernel";
+import { decodeText } from "@quorate/net/text-file";
 import { callOperation } from "@quorate/server/client";
 import { HTTP } from "@quorate/server/settings";
 import * as v from "valibot";
@@ -109,10 +111,20 @@ function textIn(doc: Doc, root: string | undefined): string {
  * @throws CliError if the input or the client is refused, or no node confirms the change.
  */
 export async function importOne(name: string, flags: ImportFlags, terminal: Terminal): Promise<ExitStatus> {
-  if (flags.text === undefined) await replace(name, await buffer(process.stdin), flags);
-  else await replaceText(name, flags.text, await readText(process.stdin), flags);
+  const input = await buffer(process.stdin);
+  if (flags.text === undefined) await replace(name, input, flags);
+  else await replaceText(name, flags.text, textOfInput(input), flags);
   terminal.write(`${name} is stored\n`);
   return EXIT.fine;
+}
+
+/** @throws CliError unless the input is UTF-8. */
+function textOfInput(input: Uint8Array): string {
+  try {
+    return decodeText(input, "standard input");
+  } catch (error) {
+    throw new CliError({ code: "usage", reason: messageOf(error) });
+  }
 }
 
 /** Gives a document exactly the content of an export. That takes one request, so a refused import changes nothing. */

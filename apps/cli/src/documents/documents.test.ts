@@ -16,13 +16,16 @@ test("a text is imported, restored and deleted, and a missing one is not exporte
   const endpoint = addressIn(await node.line((line) => line.startsWith("n1 serves")), "http");
   const at = ["--endpoints", endpoint];
   const documents = (...args: string[]) => ask("documents", ...args, ...at);
-  const write = (input: string) => {
+  const write = (input: string | Buffer) => {
     return run(["documents", "import", "notes", "--text", "text", ...at], { input });
   };
 
   await write("old");
   await documents("keep", "notes", "first");
-  await write("new");
+  await write("\ufeffnew");
+  const latin = await write(Buffer.from("café", "latin1"));
+  assert.equal(latin.status, 2);
+  assert.match(latin.stderr, /standard input is not UTF-8/);
   assert.equal((await documents("export", "notes", "--text", "text")).stdout, "new");
   const [time] = /^\d\S+/m.exec((await documents("versions", "notes")).stdout)!;
   await documents("restore", "notes", time);

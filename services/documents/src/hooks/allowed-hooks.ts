@@ -8,10 +8,11 @@
  * wrong options.
  */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import path from "node:path";
 
 import type { Log } from "@quorate/net/log";
+import { readTextFile } from "@quorate/net/text-file";
 import { ServerError } from "@quorate/service/settings";
 import { replaceFile } from "@quorate/storage";
 
@@ -65,7 +66,7 @@ export function hasRunIn(dataDir: string): boolean {
  */
 export function checkDirectory(dataDir: string, hooks: Hooks, logger: Log): () => void {
   const [place, own] = [path.join(dataDir, FILE), combinationOf(hooks)];
-  const combinations = existsSync(place) ? readFileSync(place, "utf8").match(/\S(?:.*\S)?/g) : null;
+  const combinations = existsSync(place) ? readTextFile(place).match(/\S(?:.*\S)?/g) : null;
   if (combinations === null) return () => replaceFile(place, `${own}\n`);
   const invalid = combinations.find((line) => !COMBINATIONS.includes(line));
   if (invalid !== undefined) {

@@ -5,6 +5,7 @@
 
 import { isError } from "@quorate/kernel";
 import type { Json } from "@quorate/crdt/document";
+import { decodeText } from "@quorate/net/text-file";
 
 import type { Grant, Hooks, StatelessAnswer } from "./hooks.ts";
 import { signedHeaders } from "./signature.ts";
@@ -42,13 +43,13 @@ export function httpHooks({ urls, key, timeoutMs }: HttpHooksOptions): Hooks {
     authenticate: async (request) => {
       const { status, bytes } = await post("authenticate", request, [200, 401, 403]);
       // The cast is safe, because the gateway validates the result of every hook.
-      return status === 200 ? (JSON.parse(bytes.toString()) as Grant) : undefined;
+      return status === 200 ? (JSON.parse(decodeText(bytes, "the hook's answer")) as Grant) : undefined;
     },
     load: async (request) => {
       const { status, bytes, headers } = await post("load", request, [200, 204]);
       if (status === 204) return undefined;
       const isJson = headers.get("content-type")?.startsWith("application/json") === true;
-      return isJson ? (JSON.parse(bytes.toString()) as Record<string, Json>) : bytes;
+      return isJson ? (JSON.parse(decodeText(bytes, "the hook's answer")) as Record<string, Json>) : bytes;
     },
     change: (change) => {
       const update = change.update.toBase64();
@@ -56,7 +57,7 @@ export function httpHooks({ urls, key, timeoutMs }: HttpHooksOptions): Hooks {
     },
     stateless: async (message) => {
       const { status, bytes } = await post("stateless", message, [200, 204]);
-      return status === 200 ? (JSON.parse(bytes.toString()) as StatelessAnswer) : undefined;
+      return status === 200 ? (JSON.parse(decodeText(bytes, "the hook's answer")) as StatelessAnswer) : undefined;
     },
   };
   // The cast is safe, because the keys of `all` are the names of hooks.
