@@ -25,6 +25,7 @@ export { type Effect, effectOf } from "./sync/effect.ts";
 export { erasureOf } from "./sync/erasure.ts";
 export { includes, isIncomplete } from "./sync/includes.ts";
 export { fitsInto, memoryOf } from "./sync/memory.ts";
+export { withoutDeleted } from "./sync/without-deleted.ts";
 export { UndoManager, type UndoOptions } from "./history/undo.ts";
 export { load } from "./wire/load.ts";
 export { encodeCached } from "./wire/sections.ts";

@@ -127,7 +127,7 @@ export class DocumentContent {
 
   /**
    * Lists the document's versions, oldest first.
-   * @throws QuorateError `unavailable` if no node answers in time, or `refused` if the token does not allow the
+   * @throws QuorateError `unavailable` if no node answers in time, or `refused` if the client may not write the
    *   document. It is safe to retry.
    * @example
    * const [first] = await content.versions("notes");

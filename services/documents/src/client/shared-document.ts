@@ -196,7 +196,7 @@ export class SharedDocument {
   }
 
   /**
-   * Sends a text to the other clients of the document, or to the hook `stateless`. It is not stored, and may be lost.
+   * Sends a text to the `stateless` hook, which may pass it on to other clients. It is not stored, and may be lost.
    * @returns False without a connection.
    * @throws RangeError beyond 2^20 characters
    * @example

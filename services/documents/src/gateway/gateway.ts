@@ -4,6 +4,7 @@
  */
 
 import { ValueLost } from "@quorate/consensus";
+import { withoutDeleted } from "@quorate/crdt/document";
 
 import { ChangeFeed, type ChangeFeedOptions } from "../hooks/change-feed.ts";
 import { HookCalls, type HookCallsOptions } from "../hooks/hook-calls.ts";
@@ -93,7 +94,7 @@ export class DocumentGateway {
     documents.onAwaited = (name) => this.feed.onAwaited(name);
     documents.onDelivered = (receipt) => this.feed.onDelivered(receipt);
     documents.onUpdate = (name, update) => {
-      this.rooms.onUpdate(name, update);
+      if (this.rooms.isOpen(name)) this.rooms.onUpdate(name, withoutDeleted(documents.read(name), update));
       this.feed.onChange(name);
     };
     documents.onUnload = (name) => this.rooms.disconnect(name);

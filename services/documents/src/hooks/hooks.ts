@@ -117,8 +117,8 @@ export interface Hooks<Context = unknown> {
    */
   readonly change?: ((change: DocumentChange<Context>) => unknown) | undefined;
   /**
-   * Receives the clients' stateless messages, and decides what to send on. Without this hook, each message goes to the
-   * document's other clients. A failed call is not retried.
+   * Receives the clients' stateless messages, and decides what to send on. Without this hook, they reach
+   * nobody. A failed call is not retried.
    * @example
    * stateless: ({ payload, user }) => ({ toOthers: `${user}: ${payload}` })
    */

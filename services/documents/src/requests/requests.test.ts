@@ -119,3 +119,53 @@ test("a request that waits for a hook ends when the node stops", async (t) => {
   await until(() => isCalled);
   await Promise.all([stop(), rejected]);
 });
+
+test("a reader gets neither the list of versions nor the text that only a version has", async (t) => {
+  const { as, server } = await start(t);
+  const [ann, guest, own] = [as("ann"), as("guest"), new DocumentContent(server.trusted())];
+  await own.write("a", { text: "public secret" });
+  await server.administration.keep("a", "draft");
+  await own.write("a", { text: "public" });
+  const version = (await ann.versions("a"))![0]!.timeMs;
+  const refused = { code: "refused", message: /versions need write access/ };
+  await assert.rejects(guest.versions("a"), refused);
+  for (const form of ["text", "json", "read"] as const) await assert.rejects(guest[form]("a", { version }), refused);
+  assert.deepEqual([await guest.text("a"), await ann.text("a", { version })], ["public", "public secret"]);
+});
+
+test("a reader is not sent the deleted text that a writer's update still has", async (t) => {
+  const { as, url } = await start(t);
+  // An undo manager keeps deleted text in an editor's updates, as `gc: false` does.
+  const [ann, doc, stale] = [as("ann"), new Y.Doc({ gc: false }), new Y.Doc()];
+  Y.applyUpdate(stale, typed(doc, "old secret"));
+  doc.getText("text").delete(3, 7);
+  await ann.apply("a", Y.encodeStateAsUpdate(doc));
+  const { provider, text } = openWithYWebsocket(t, url, "a", { token: "guest" });
+  await until(() => provider.synced);
+  let received = "";
+  provider.ws!.addEventListener("message", ({ data }) => (received += Buffer.from(data as ArrayBuffer).toString()));
+
+  // A browser that has missed the deletion sends its whole copy.
+  typed(stale, "!");
+  await ann.apply("a", Y.encodeStateAsUpdate(stale));
+  await until(() => text.toJSON() === "old!");
+  // Another has typed and deleted while it was offline.
+  const before = Y.encodeStateVector(doc);
+  doc.getText("text").insert(0, "new secret, ");
+  doc.getText("text").delete(3, 7);
+  doc.getText("text").delete(5, 1);
+  await ann.apply("a", Y.encodeStateAsUpdate(doc, before));
+  await until(() => text.toJSON() === "new, ld!");
+  assert.match(received, /new/);
+  assert.doesNotMatch(received, /secret/);
+});
+
+test("JSON that is not UTF-8 is refused, and the text stays", async (t) => {
+  const { as, http } = await start(t);
+  await as("ann").apply("a", typed(new Y.Doc(), "tea"));
+  const body = Buffer.from('{"text":"café"}', "latin1");
+  const response = await fetch(`${http}/a?token=ann`, { method: "PUT", body });
+  assert.equal(response.status, 400);
+  assert.match(await response.text(), /not UTF-8/);
+  assert.equal(await as("ann").text("a"), "tea");
+});

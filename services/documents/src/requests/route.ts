@@ -3,6 +3,7 @@
  * endpoint.
  */
 
+import { isUtf8 } from "node:buffer";
 import type { IncomingMessage } from "node:http";
 
 import { type AllowedPages, type HttpResponse, json, pageRefusal, readBytes } from "@quorate/http";
@@ -65,7 +66,11 @@ async function answerAllowed(
   const token = /^Bearer +(.*)$/i.exec(headers.authorization ?? "")?.[1] ?? query.get("token") ?? "";
   const credentials = { token, headers, parameters: Object.fromEntries(query) };
   let admitted = await requests.admit(name, credentials);
-  if (admitted.type === "granted" && (method === "GET" || method === "HEAD")) return requests.answer({ name, query });
+  if (admitted.type === "granted" && (method === "GET" || method === "HEAD")) {
+    const isHistory = query.has("version") || query.get("as") === "versions";
+    if (admitted.canWrite || !isHistory) return requests.answer({ name, query });
+    return refusal("forbidden", "versions need write access, because they contain deleted content");
+  }
   if (admitted.type !== "granted" || !admitted.canWrite) return refusalOf(admitted);
   const update = await readBytes(request, updateBytes, UPLOAD_MS);
   if (!(update instanceof Uint8Array)) return json(update.status, { error: update.error });
@@ -77,7 +82,9 @@ async function answerAllowed(
   const failure = await requests.catchUp(name);
   if (failure !== undefined) return refusalOf(failure);
   const isReplacement = method === "PUT" && query.get("as") === "update";
-  const body = method === "PUT" && !isReplacement ? new TextDecoder().decode(update) : update;
+  const isJson = method === "PUT" && !isReplacement;
+  if (isJson && !isUtf8(update)) return refusal("badRequest", "the body is not UTF-8 text");
+  const body = isJson ? new TextDecoder().decode(update) : update;
   return requests.answer({ name, query, body, isReplacement, author: admitted.author });
 }
 

@@ -29,8 +29,22 @@ function open(t: TestContext, url: string, token: string, name = "a") {
   return { provider, received };
 }
 
-test("without a hook, the other clients of the document get a message, also one sent before the connection", async (t) => {
+test("without a hook, no client's message reaches another client", async (t) => {
   const { url, server } = await startDocuments(t, { hooks: { authenticate } });
+  const [ann, bob] = [open(t, url, "ann"), open(t, url, "bob")];
+  await until(() => ann.provider.synced && bob.provider.synced);
+  ann.provider.sendStateless("forged");
+  // A connection's messages are handled in order, so the server has seen the message once Bob has this state.
+  ann.provider.setAwarenessField("sent", true);
+  await until(() => bob.provider.awareness!.getStates().get(ann.provider.document.clientID)?.["sent"] === true);
+  server.broadcast("a", "all");
+  await until(() => bob.received.includes("all"));
+  assert.deepEqual(bob.received, ["all"]);
+});
+
+test("a hook passes a message to the document's other clients, also one sent before the connection", async (t) => {
+  const stateless: Hooks["stateless"] = ({ payload }) => ({ toOthers: payload });
+  const { url, server } = await startDocuments(t, { hooks: { authenticate, stateless } });
   const errors = t.mock.method(console, "error", () => {});
   const plain = openWithYWebsocket(t, url, "a", { token: "carol" });
   const elsewhere = open(t, url, "dave", "b");

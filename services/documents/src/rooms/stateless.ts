@@ -30,14 +30,14 @@ export class Stateless {
   }
 
   /**
-   * Passes a client's stateless message to the `stateless` hook, or straight to the other clients if there is no such
-   * hook.
+   * Passes a client's stateless message to the `stateless` hook. Without that hook the message is dropped, as in
+   * Hocuspocus, because it may be meant for the server alone, and other clients would take it for the server's.
    * @throws MalformedInput if the message is too long.
    */
   receive(session: Session, payload: string): void {
     if (payload.length > STATELESS_UNITS) throw new MalformedInput(TOO_LONG);
     const { room, permission } = session;
-    if (this.hook === undefined) return this.rooms.announce(room.name, payload, session);
+    if (this.hook === undefined) return;
     const reply = (answer: unknown): void => {
       const { toOthers, toSender } = v.parse(answerSchema, answer) ?? {};
       if (toOthers !== undefined) this.rooms.announce(room.name, toOthers, session);
