@@ -114,7 +114,7 @@ test("the JSON of an editor that has a form of its own is refused, also for an e
   assert.throws(() => write(new Y.Doc(), { default: { root } }), /Lexical's own JSON/);
   const delta = { ops: [{ insert: "Hello", attributes: { bold: true } }, { insert: "\n" }] };
   for (const content of [delta, { quill: delta }, { quill: delta.ops }]) {
-    assert.throws(() => write(new Y.Doc(), content as Json), /Quill's own JSON/);
+    assert.throws(() => write(new Y.Doc(), content), /Quill's own JSON/);
   }
   write(new Y.Doc(), { ops: [{ insert: "row", table: "users" }], log: { ops: [] } });
   // Slate and BlockNote have an array of blocks.
