@@ -9,6 +9,7 @@ import os from "node:os";
 import path from "node:path";
 
 import { isLoopback, parseAddress } from "@quorate/net";
+import { readTextFile } from "@quorate/net/text-file";
 
 /**
  * The header that carries the operator token. We cannot use `Authorization`, because the same request may carry a
@@ -48,7 +49,7 @@ export function createOperatorToken(file: string): void {
  * @throws Error if the file is unreadable, is open to all users, or contains no token
  */
 export function readOperatorToken(file: string): string {
-  const token = fs.readFileSync(file, "utf8").trim();
+  const token = readTextFile(file).trim();
   if (process.platform !== "win32" && (fs.statSync(file).mode & 0o006) !== 0) {
     throw new Error(`all users of this machine have access to ${file}: replace the token, and run chmod o-rw`);
   }

@@ -15,7 +15,7 @@ export function decodeText(bytes: Uint8Array, source: string): string {
     // A text that is too long for a string has another error, which says so.
     if ((cause as { readonly code?: string }).code !== "ERR_ENCODING_INVALID_ENCODED_DATA") throw cause;
     const error = new Error(`${source} is not UTF-8 text; save it as UTF-8, or convert it with iconv`, { cause });
-    throw Object.assign(error, { code: "EILSEQ", syscall: "read" });
+    throw Object.assign(error, { code: "EILSEQ", syscall: "read", path: source });
   }
 }
 

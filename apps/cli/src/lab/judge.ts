@@ -1,7 +1,6 @@
 /** `quorate judge`: checks the consistency of recorded histories. */
 
-import { readFile } from "node:fs/promises";
-import { text } from "node:stream/consumers";
+import { buffer } from "node:stream/consumers";
 
 import { didYouMean, isError } from "@quorate/kernel";
 import {
@@ -11,6 +10,7 @@ import {
   judgeSequential,
   judgeSessions,
 } from "@quorate/lab/judge";
+import { decodeText, readTextFile } from "@quorate/net/text-file";
 import { reasonOf } from "@quorate/server/settings";
 
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
@@ -61,7 +61,7 @@ function modelNamed(name: string | undefined): ConsistencyModel | undefined {
 
 async function judgeFile(file: string, model: ConsistencyModel | undefined, budget?: number): Promise<FileResult> {
   try {
-    const history = file === "-" ? await text(process.stdin) : await readFile(file, "utf8");
+    const history = file === "-" ? decodeText(await buffer(process.stdin), "standard input") : readTextFile(file);
     // An empty history satisfies every model, so a recording that has failed would look like a proof.
     if (/^[\s[\]]*$/.test(history)) return unreadable("the history has no operations");
     return judgeHistory(history, model ?? defaultModel(history), budget === undefined ? {} : { budget });

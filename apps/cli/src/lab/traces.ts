@@ -3,9 +3,8 @@
  * without having the protocol's code.
  */
 
-import { readFileSync } from "node:fs";
-
 import { play, type Run, type Subject, type TraceFile, Tracer } from "@quorate/lab";
+import { readTextFile } from "@quorate/net/text-file";
 import * as v from "valibot";
 
 import { CliError } from "../errors.ts";
@@ -28,7 +27,7 @@ export function isTraceFile(given: string): boolean {
 
 /** @throws CliError if the file is not a trace. */
 export function readTrace(file: string): TraceFile {
-  const text = readFileSync(file, "utf8");
+  const text = readTextFile(file);
   let format: unknown;
   try {
     const trace: TraceFile = JSON.parse(text);

@@ -4,6 +4,7 @@
  */
 
 import { createPrivateKey, X509Certificate } from "node:crypto";
+import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
 
 import { isIssuedTo } from "@quorate/net";
@@ -25,7 +26,7 @@ const BLOCK = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
  * @throws ServerError that names the file and the problem.
  */
 export function readAuthorities(file: NamedFile): string {
-  const text = readText(file.path, file.source);
+  const text = readPem(file);
   parse(file, text);
   return text;
 }
@@ -35,7 +36,7 @@ export function readAuthorities(file: NamedFile): string {
  * @throws ServerError that names the file and the problem.
  */
 export function readRevocationLists(file: NamedFile): RevocationLists {
-  const content = readText(file.path, file.source, "latin1");
+  const content = readText(file.path, file.source, (path) => readFileSync(path, "latin1"));
   const base64 = Buffer.from(content, "latin1").toString("base64");
   // DER begins with the tag of a sequence.
   const isDer = content.startsWith("\u0030") && !content.includes("-----BEGIN");
@@ -58,8 +59,8 @@ export function readIdentity(
   keyFile: NamedFile,
   name?: string,
 ): { readonly cert: string; readonly key: string } {
-  const cert = readText(certFile.path, certFile.source);
-  const key = readText(keyFile.path, keyFile.source);
+  const cert = readPem(certFile);
+  const key = readPem(keyFile);
   const own = parse(certFile, cert)[0]!;
   if (!own.checkPrivateKey(privateKey(keyFile, key))) {
     throw wrong(keyFile, `is not the key of ${certFile.path}`);
@@ -114,4 +115,9 @@ function privateKey(file: NamedFile, text: string): ReturnType<typeof createPriv
 
 function wrong({ path, source }: NamedFile, what: string): ServerError {
   return new ServerError({ code: "settings", reason: `${source}: ${path} ${what}` });
+}
+
+/** Reads a PEM file. As in OpenSSL, the text around its blocks does not count, and may have any encoding. */
+function readPem(file: NamedFile): string {
+  return readText(file.path, file.source, (path) => readFileSync(path, "utf8"));
 }

@@ -112,6 +112,12 @@ test("a file that is missing, not a JSON object, or has unknown settings is reje
   });
 });
 
+test("the configuration file may begin with a byte order mark", () => {
+  withFile('\uFEFF{"portBase": 7600}', (file) => {
+    assert.equal(resolveSettings({ portBase: nodeTable.portBase }, { ...nowhere, file }).values.portBase, 7600);
+  });
+});
+
 test("the error for a missing setting contains its flag, variable and key", () => {
   assert.match(
     refusal(() => nodeSettings(nowhere)),

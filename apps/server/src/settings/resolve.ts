@@ -3,9 +3,8 @@
  * finally the default. The error for an invalid value names its source and the allowed values.
  */
 
-import fs from "node:fs";
-
 import { didYouMean } from "@quorate/kernel";
+import { readTextFile } from "@quorate/net/text-file";
 import { reasonOf, ServerError, type Setting, type SettingTable } from "@quorate/service/settings";
 
 import { kebab, settingTable, variableOf } from "./table.ts";
@@ -135,11 +134,12 @@ export function checkNames(values: object, source: string): void {
 
 /**
  * Reads a text file.
+ * @param read - Replaces the reader of UTF-8, for a format with another encoding.
  * @throws ServerError with `what` and the path in its message, if the file cannot be read.
  */
-export function readText(path: string, what: string, encoding: BufferEncoding = "utf8"): string {
+export function readText(path: string, what: string, read: (path: string) => string = readTextFile): string {
   try {
-    return fs.readFileSync(path, encoding);
+    return read(path);
   } catch (error) {
     throw new ServerError({ code: "settings", reason: `cannot read ${what}: ${reasonOf(error)}` });
   }

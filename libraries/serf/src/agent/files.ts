@@ -4,6 +4,7 @@ import { messageOf } from "@quorate/kernel";
 import fs from "node:fs";
 
 import type { Tags } from "@quorate/gossip";
+import { readTextFile } from "@quorate/net/text-file";
 import { replaceFile } from "@quorate/storage";
 
 import { Keyring, KeyringError } from "../wire/keyring.ts";
@@ -94,7 +95,7 @@ export function writeTags(path: string, tags: Tags): void {
 
 function readFile(path: string): string {
   try {
-    return fs.readFileSync(path, "utf8");
+    return readTextFile(path);
   } catch (error) {
     const reason = messageOf(error);
     throw new AgentError(`cannot read ${path}: ${reason}`);

@@ -6,6 +6,7 @@
 import fs from "node:fs";
 import path from "node:path";
 
+import { readTextFile } from "@quorate/net/text-file";
 import { parseDuration, reasonOf, ServerError } from "@quorate/service/settings";
 import * as v from "valibot";
 
@@ -109,7 +110,7 @@ function filesOf(location: string): readonly string[] {
 
 function text(file: string): string {
   try {
-    return fs.readFileSync(file, "utf8");
+    return readTextFile(file);
   } catch (error) {
     throw new ServerError({ code: "settings", reason: `cannot read ${file}: ${reasonOf(error)}` });
   }

@@ -1,7 +1,6 @@
 /** etcd's configuration file, in YAML or JSON. */
 
-import fs from "node:fs";
-
+import { readTextFile } from "@quorate/net/text-file";
 import { parse } from "yaml";
 
 import { usage } from "./usage.ts";
@@ -44,7 +43,7 @@ export function readConfigFile(file: string): readonly (readonly [string, string
 }
 
 function mappingIn(file: string): Readonly<Record<string, unknown>> {
-  const text = fs.readFileSync(file, "utf8");
+  const text = readTextFile(file);
   let content: unknown;
   try {
     // These options match etcd's parser: `yes` means true, and the last of two equal keys wins.

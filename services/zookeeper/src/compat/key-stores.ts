@@ -8,7 +8,7 @@ import { createSecureContext } from "node:tls";
 import { keyStoreToPem, trustStoreToPem } from "@quorate/net/pkcs12";
 import { reasonOf } from "@quorate/service/settings";
 
-import { readFile, ZooConfigError } from "./config-error.ts";
+import { readFile, readText, ZooConfigError } from "./config-error.ts";
 import { JKS_MAGIC, readJks } from "./jks.ts";
 import type { Settings } from "./settings.ts";
 
@@ -68,8 +68,7 @@ function readStore<T>(
   const password =
     passwordFile === ""
       ? inline
-      : readFile(passwordFile)
-          .toString()
+      : readText(passwordFile)
           .replace(/\r?\n$/, "");
   const bytes = readFile(file);
   const format = type.toUpperCase() === "BCFKS" ? undefined : formatOf(bytes);

@@ -12,7 +12,7 @@ import { createSecureContext } from "node:tls";
 
 import { type HostTls, type PeerLogin, PRE_SHARED_KEYS } from "@quorate/host";
 
-import { readFile, ZooConfigError } from "./config-error.ts";
+import { readText, ZooConfigError } from "./config-error.ts";
 import { checkPassword, parseJaasSection, usersOf } from "./jaas.ts";
 import type { Settings } from "./settings.ts";
 
@@ -114,7 +114,7 @@ function readJaas(file: string): string {
   if (file === "") {
     throw new ZooConfigError(`${ENABLE}=true needs -Djava.security.auth.login.config=FILE`);
   }
-  return readFile(file).toString();
+  return readText(file);
 }
 
 function checkLogin(where: string, user: string, password: string): void {

@@ -13,7 +13,7 @@ import type { LogLevel } from "@quorate/net/logging";
 import { type ConfiguredServer, hasValidAddresses, parseServer } from "../ensemble/configured-servers.ts";
 import type { ServerSettings } from "../gateway/server-settings.ts";
 import { DIGESTS, MAX_PACKET_BYTES, type ZooKeeperSettings } from "../settings.ts";
-import { readFile, ZooConfigError } from "./config-error.ts";
+import { readText, ZooConfigError } from "./config-error.ts";
 import { parseJaasUsers } from "./jaas.ts";
 import { storeFiles } from "./key-stores.ts";
 import { explainUnused, rejectUnsupported } from "./other-keys.ts";
@@ -193,7 +193,7 @@ function readIdentities(settings: Settings): Flags {
 function readClientRules(settings: Settings): ZooConfig["clientRules"] {
   const jaas = settings.text("java.security.auth.login.config");
   const section = settings.text("sasl.serverconfig", "Server");
-  const users = new Map(jaas === "" ? [] : parseJaasUsers(readFile(jaas).toString(), section));
+  const users = new Map(jaas === "" ? [] : parseJaasUsers(readText(jaas), section));
   const superPassword = settings.text("SASLAuthenticationProvider.superPassword");
   if (superPassword !== "") users.set("super", superPassword);
   const tokens = settings.number("connection_throttle_tokens", 0);
@@ -268,7 +268,7 @@ function checkServers(file: string, servers: readonly ConfiguredServer[]): void 
 /** Reads this server's number from the `myid` file. A single server needs no such file. */
 function readId(dataDir: string, servers: readonly ConfiguredServer[]): number {
   const file = path.join(dataDir, "myid");
-  const [line = ""] = existsSync(file) ? readFile(file).toString().split("\n") : [];
+  const [line = ""] = existsSync(file) ? readText(file).split("\n") : [];
   const id = /^\d+$/.test(line.trim()) ? Number(line) : undefined;
   const ids = servers.map((server) => server.id);
   if (ids.length === 0 || (ids.length === 1 && id === undefined)) return id ?? ids[0] ?? 1;

@@ -4,9 +4,9 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { readFileSync } from "node:fs";
 
 import { heapPart, type PeerWarnings, type PortLimits } from "@quorate/net";
+import { readTextFile } from "@quorate/net/text-file";
 import { systemClock } from "@quorate/service";
 import { defaultsOf, reasonOf, ServerError } from "@quorate/service/settings";
 
@@ -121,7 +121,7 @@ function sessionTimes(given: ZooKeeperSettings) {
 /** Reads and parses the file that a flag names. If the flag is not set, parses the empty text. */
 function read<T>(flag: string, file: string, parse: (text: string) => T): T {
   try {
-    return parse(file === "" ? "" : readFileSync(file, "utf8"));
+    return parse(file === "" ? "" : readTextFile(file));
   } catch (error) {
     throw new ServerError({ code: "settings", reason: `${flag}: ${reasonOf(error)}` }, error);
   }
