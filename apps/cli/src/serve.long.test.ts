@@ -136,6 +136,34 @@ test("a node starts or joins only with the access flags of the data", async (t) 
   assert.match(open.stderr, /--chubby-tokens-file is missing, and \S+kept-settings.json requires/);
 });
 
+test("tokens shut anonymous clients out of Chubby, unless the data had them under an earlier release", async (t) => {
+  const dir = temporaryDirectory(t);
+  const [tokens, token] = [path.join(dir, "tokens"), "t".repeat(32)];
+  const flags = argumentsFor(dir, "--services", "chubby", "--chubby-tokens-file", tokens);
+  const statusesWith = async (...more: readonly string[]): Promise<readonly number[]> => {
+    const node = new Running(t, [...flags, ...more]);
+    const address = addressIn(await node.line((each) => each.startsWith("n1 serves")), "http");
+    const list = async (authorization: string): Promise<number> => {
+      const headers = { authorization, "content-type": "application/json" };
+      return (await fetch(`http://${address}/chubby/v1/list`, { method: "POST", headers, body: '{"path":"/"}' }))
+        .status;
+    };
+    await until(async () => (await list(`Bearer ${token}`)) === 200);
+    const statuses = [await list("none"), await list("Bearer wrong")];
+    await node.terminate();
+    return statuses;
+  };
+  fs.writeFileSync(tokens, `operator = ${token}\n`);
+  assert.match((await run(flags)).stderr, /--chubby-tokens-file \S+: line 1 must have a name and its token/);
+  fs.writeFileSync(tokens, `\uFEFFapp ${token}\r\n`);
+  assert.deepEqual(await statusesWith(), [403, 403]);
+  assert.deepEqual(await statusesWith("--chubby-anonymous", "allow"), [200, 200]);
+  fs.writeFileSync(path.join(dir, "n1", "kept-settings.json"), '{"accessFlags":["--chubby-tokens-file"]}');
+  assert.deepEqual(await statusesWith(), [200, 200]);
+  assert.deepEqual(await statusesWith("--chubby-anonymous", "refuse"), [403, 403]);
+  assert.deepEqual(await statusesWith(), [403, 403]);
+});
+
 test("a node with the chain of other settings says what to do", async (t) => {
   const dir = temporaryDirectory(t);
   const keyFile = path.join(temporaryDirectory(t), "key");

@@ -1,8 +1,8 @@
-export { isAllowed, OPERATOR } from "./cell/access.ts";
+export { ACL_DIRECTORY, isAllowed, OPERATOR } from "./cell/access.ts";
 export { Cell, FILE_BYTES } from "./cell/cell.ts";
 export { type CellOp, type Command, commandCodec, CREATIONS, type HandleOp, type OpenOp } from "./cell/commands.ts";
 export { type EventName, EVENTS, type HandleEvent } from "./cell/events.ts";
-export { isPath } from "./cell/paths.ts";
+export { isPath, parentOf } from "./cell/paths.ts";
 export { type Acl, type Interest, INTERESTS, LOCK_MODES, type LockMode, type Right, RIGHTS } from "./cell/records.ts";
 export { type CellResult, type RefusalCode, REFUSALS } from "./cell/results.ts";
 export { parseSequencer, type Sequencer, sequencerText } from "./cell/sequencer.ts";

@@ -16,14 +16,19 @@ const CALLS = {
   anonymous: "begin keepAlive keepAlives end close release lock check",
   user: "open get list set setAcl delete acquire setSequencer",
 };
-const TOKENS: Partial<Record<Role, string>> = { user: "Bearer a", admin: "Bearer o", operator: "Bearer o" };
+const [ANN, OPERATOR] = ["a".repeat(16), "o".repeat(16)];
+const TOKENS: Partial<Record<Role, string>> = {
+  user: `Bearer ${ANN}`,
+  admin: `Bearer ${OPERATOR}`,
+  operator: `Bearer ${OPERATOR}`,
+};
 const acl = { read: "team", write: "team", change: "team" };
 
 type Answer = readonly [status: number, body: { readonly session?: string }];
 type Send = (name: string, body: object, headers: Headers) => Promise<Answer>;
 
 export const access: AccessTable = (_t, file) => ({
-  flags: { chubbyTokensFile: file("ann a\noperator o\n") },
+  flags: { chubbyTokensFile: file(`ann ${ANN}\noperator ${OPERATOR}\n`), chubbyAnonymous: "allow" },
   open: async ({ http = "", dns = "" }) => {
     const overHttp: Send = async (name, body, headers) => {
       const response = await post(`${http}/chubby/v1/${name}`, body, headers);
@@ -37,7 +42,7 @@ export const access: AccessTable = (_t, file) => ({
       const [, ...answer] = JSON.parse(String(data)) as [number, ...Answer];
       return answer;
     };
-    await create(overHttp, "/acl/team", { contents: btoa("ann") });
+    await create(overHttp, "/acl/team", { contents: btoa("ann"), acl: { ...acl, read: "" } });
     await create(overHttp, "/dns/open", { contents: btoa("text") });
     await create(overHttp, "/dns/protected", { contents: btoa(SECRET), acl });
     const resolver = new Resolver();

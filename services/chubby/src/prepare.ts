@@ -1,8 +1,7 @@
 /** The lock service on a node: the replicated cell, its calls on the HTTP port, and its names over DNS. */
 
-import { readFileSync } from "node:fs";
-
 import { Cell } from "@quorate/chubby-protocol";
+import { readTextFile } from "@quorate/net/text-file";
 import {
   done,
   heapBudget,
@@ -12,21 +11,22 @@ import {
   refused,
   type ServiceHost,
 } from "@quorate/service";
+import { reasonOf, ServerError } from "@quorate/service/settings";
 import * as v from "valibot";
 
+import type { Caller } from "./gateway/call-port.ts";
 import { heldLocks } from "./gateway/held-locks.ts";
 import { Identities } from "./gateway/identities.ts";
 import { NameServer } from "./gateway/name-server.ts";
 import { CELL_BYTES, ChubbyServer } from "./gateway/server.ts";
 import type { ChubbySettings } from "./settings.ts";
 
-export function prepare(host: ServiceHost, { chubbyTokensFile }: ChubbySettings): PreparedService {
+export function prepare(host: ServiceHost, settings: ChubbySettings): PreparedService {
   const { node, logger, clock } = host;
+  const identities = identitiesOf(settings);
   const cell = new Cell();
   const group = node.replicate({ ...host.group, machine: cell, quotaBytes: CELL_BYTES });
-  const tokens = chubbyTokensFile === "" ? "" : readFileSync(chubbyTokensFile, "utf8");
   const onError = (error: unknown): void => logger.error({ err: error }, "a call has failed");
-  const identities = new Identities(tokens);
   const server = new ChubbyServer({ group, cell, identities, clock, onError });
   const names = new NameServer(cell, () => group.readFault !== "");
   const leaveHeap = heapBudget.add(() => cell.memoryBytes);
@@ -41,10 +41,12 @@ export function prepare(host: ServiceHost, { chubbyTokensFile }: ChubbySettings)
     stats: () => server.stats(),
     size: () => server.quota.size(),
     views: [
-      lockView<readonly string[]>(group.name, {
+      lockView<Caller>(group.name, {
         whenReadable: (then) => server.whenReadable((is) => then(is && group.fault === "")),
-        readerOf: ({ socket, headers: { authorization } }) => identities.of({ socket, authorization }),
-        locks: (principals, query) => heldLocks(cell, principals, query),
+        readerOf: ({ socket, headers: { authorization } }) => ({ socket, authorization }),
+        // A client that the cell does not admit sees no locks.
+        locks: (caller, query) =>
+          heldLocks(identities.admits(caller) ? cell : new Cell(), identities.of(caller), query),
       }),
     ],
     routes: server.port.routes,
@@ -59,6 +61,16 @@ export function prepare(host: ServiceHost, { chubbyTokensFile }: ChubbySettings)
       }),
     ],
   };
+}
+
+/** @throws ServerError if the file of tokens cannot be used. */
+function identitiesOf({ chubbyTokensFile: file, chubbyAnonymous }: ChubbySettings): Identities {
+  const admitsAnonymous = chubbyAnonymous === "" ? file === "" : chubbyAnonymous === "allow";
+  try {
+    return new Identities(file === "" ? "" : readTextFile(file), admitsAnonymous);
+  } catch (error) {
+    throw new ServerError({ code: "settings", reason: `--chubby-tokens-file ${file}: ${reasonOf(error)}` }, error);
+  }
 }
 
 export function machine(): Cell {

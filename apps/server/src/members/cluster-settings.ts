@@ -11,7 +11,7 @@ import { copiesOf } from "@quorate/storage";
 import { fetchStatus, type RequestOptions } from "../http/requests.ts";
 import type { JsonFile } from "../json-file.ts";
 import { PEER } from "../ports.ts";
-import { KEPT_FILE, saveKept, withKept } from "../settings/kept-settings.ts";
+import { keepsChubbyOpen, KEPT_FILE, saveKept, withKept } from "../settings/kept-settings.ts";
 import { type CompleteSettings, joined } from "../settings/node-settings.ts";
 import { memberRequestTls } from "../tls.ts";
 import { clusterOf, canDescribeCluster, join, type JoinedCluster, type JoinOptions, RETRY_MS } from "./join.ts";
@@ -74,10 +74,14 @@ export async function adoptSettings(
   }
 }
 
-function saveLacking({ dataDir, given, services, kept }: CompleteSettings, cluster: JoinedCluster): void {
+function saveLacking(settings: CompleteSettings, cluster: JoinedCluster): void {
+  const { dataDir, given, services, kept, serviceSettings } = settings;
+  // An empty disk has begun with a new cluster's default, which an older cluster does not have.
+  const isDefault = Reflect.get(serviceSettings.get("chubby")!, "chubbyAnonymous") === "";
   const lacking = [
     ...cluster.services.filter((service) => given.services === undefined && !services.includes(service)),
     ...cluster.kept.accessFlags.filter((flag) => !kept.accessFlags.includes(flag)),
+    ...(isDefault && keepsChubbyOpen(cluster.kept) ? ["--chubby-anonymous allow"] : []),
   ];
   if (lacking.length === 0) return;
   saveKept(dataDir, cluster.kept);

@@ -23,6 +23,13 @@ export interface KeptSettings {
 
 export const NOTHING_KEPT: KeptSettings = { accessFlags: [] };
 
+const CHUBBY_TOKENS = "--chubby-tokens-file";
+/**
+ * Stands among the access flags of a cluster whose tokens shut anonymous clients out of Chubby by default. A cluster
+ * that got its tokens under an earlier release lacks it, and goes on admitting them.
+ */
+const CHUBBY_CLOSED = "--chubby-anonymous";
+
 interface ServiceSettings {
   readonly services: readonly string[];
   readonly serviceSettings: ReadonlyMap<string, object>;
@@ -61,7 +68,21 @@ export function saveKept(dataDir: string, kept: KeptSettings): void {
  * @throws ServerError if the two contradict each other.
  */
 export function withKept<S extends ServiceSettings>(settings: S, kept: KeptSettings, source: string): S {
-  return { ...settings, kept: { accessFlags: accessFlagsOf(settings, kept, source) } };
+  const accessFlags = accessFlagsOf(settings, kept, source);
+  if (!accessFlags.includes(CHUBBY_TOKENS) || accessFlags.includes(CHUBBY_CLOSED)) {
+    return { ...settings, kept: { accessFlags } };
+  }
+  const chubby = settings.serviceSettings.get("chubby")!;
+  if (!keepsChubbyOpen(kept) || Reflect.get(chubby, "chubbyAnonymous") === "refuse") {
+    return { ...settings, kept: { accessFlags: [...accessFlags, CHUBBY_CLOSED] } };
+  }
+  const serviceSettings = new Map(settings.serviceSettings).set("chubby", { ...chubby, chubbyAnonymous: "allow" });
+  return { ...settings, serviceSettings, kept: { accessFlags } };
+}
+
+/** Whether a cluster has had Chubby's tokens since a release that still admitted clients without one. */
+export function keepsChubbyOpen({ accessFlags }: KeptSettings): boolean {
+  return accessFlags.includes(CHUBBY_TOKENS) && !accessFlags.includes(CHUBBY_CLOSED);
 }
 
 /**

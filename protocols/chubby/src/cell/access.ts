@@ -6,7 +6,7 @@ import type { Files } from "./files.ts";
 import type { FileNode, Right } from "./records.ts";
 
 /** The directory of ACL files. */
-const ACL_DIRECTORY = "/acl";
+export const ACL_DIRECTORY = "/acl";
 /** The principal that has all rights, so that a wrong ACL can be repaired. */
 export const OPERATOR = "operator";
 /** Cache of parsed ACL files. A file's record is immutable, so each version is parsed only once. */

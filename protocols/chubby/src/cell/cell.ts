@@ -281,6 +281,9 @@ export class Cell implements StateMachine<CellResult> {
       case "setAcl": {
         if (isOutdated(op.generation, node.aclGeneration)) return outdated(path);
         this.files.put({ ...node, acl: op.acl, aclGeneration: this.revision });
+        // The watchers of directories must hear of this, because a mirror has to remove its copy of a restricted file.
+        if (node.isDirectory) this.events.tellAll(this.handles, path, "contents");
+        if (path !== ROOT) this.events.tellAll(this.handles, parentOf(path), "childChanged", path);
         return { type: "written", generation: this.revision };
       }
       case "delete":

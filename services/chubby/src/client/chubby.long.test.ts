@@ -142,29 +142,27 @@ test("a write does not make a client that waits for the lock its holder", async 
   assert.ok((await written) > 0);
 });
 
-test("calls for the same lock in one client share it, and are given up one by one", async (t) => {
+test("calls for the same lock in one client wait side by side, and are given up one by one", async (t) => {
   const { client } = await setUp(t);
   const [holder, other] = [client(), client()];
   const held = await holder.lock("/x");
   const stop = new AbortController();
   const [first, second] = [other.lock("/x"), other.lock("/x")];
   const third = other.lock("/x", { signal: stop.signal });
-  while ((await holder.lockStatus("/x")).waiting === 0) await pause(5);
+  while ((await holder.lockStatus("/x")).waiting < 3) await pause(5);
   stop.abort(new Error("enough"));
   await assert.rejects(third, { code: "cancelled", cause: new Error("enough") });
-  assert.equal((await holder.lockStatus("/x")).waiting, 1);
+  assert.equal((await holder.lockStatus("/x")).waiting, 2);
   await held.release();
-  const lock = await first;
-  assert.equal(await second, lock);
+  await Promise.all([first, second].map(async (lock) => (await lock).release()));
 });
 
-test("a release also ends the lock that a second, concurrent acquire returns", async (t) => {
+test("a release also ends the lock that an earlier acquire still waits for", async (t) => {
   const { client } = await setUp(t);
   const file = await client().open("/x", { create: "may" });
-  const lock = await file.acquire();
-  const again = file.acquire();
-  await lock.release();
-  assert.equal((await again).isHeld, false);
+  const lock = file.acquire();
+  await file.release();
+  assert.equal((await lock).isHeld, false);
 });
 
 test("a lock that is granted while the session is in jeopardy is returned when it is safe", async (t) => {
@@ -396,10 +394,10 @@ test("events tell of changes and of other clients that want a lock", async (t) =
 });
 
 test("ACLs apply to clients with tokens", async (t) => {
-  const { client } = await setUp(t, { tokens: "ann 4711\nbob 0815\n" });
-  const ann = client({ token: "4711" });
-  await ann.open("/acl/ann", { create: "must", contents: "ann" });
+  const { client } = await setUp(t, { tokens: "ann the-token-of-ann\nbob the-token-of-bob\n" });
+  const ann = client({ token: "the-token-of-ann" });
   const acl = { read: "ann", write: "ann", change: "ann" };
+  await ann.open("/acl/ann", { create: "must", contents: "ann", acl });
   await ann.open("/secret", { create: "must", contents: "x", acl });
   assert.equal(textOf(await ann.read("/secret")), "x");
   // A partial ACL must be refused, because it would grant the missing rights to everyone.
@@ -407,7 +405,7 @@ test("ACLs apply to clients with tokens", async (t) => {
   await assert.rejects(file.setAcl({ write: "bob" } as never), TypeError);
   const partial = { session: "any", handle: 1, sequence: 1, acl: { write: "bob" } };
   await assert.rejects(ann.call("setAcl", partial), { reason: "badRequest", message: /acl/ });
-  for (const token of ["0815", "wrong"]) {
+  for (const token of ["the-token-of-bob", "wrong"]) {
     const other = client({ token });
     await assert.rejects(other.read("/secret"), fails("permission"));
     await assert.rejects(other.open("/secret"), fails("permission"));

@@ -24,6 +24,7 @@ import {
   checkText,
   checkTypes,
   checkWholeNumber,
+  MultiMap,
   type OptionNames,
 } from "@quorate/kernel";
 import {
@@ -89,13 +90,11 @@ export interface OpenFileOptions extends CallOptions {
   readonly acl?: Acl | undefined;
 }
 
-/** A file that `Chubby.lock` has opened for the sole purpose of locking it. */
-interface LockFile {
-  readonly opening: Promise<OpenFile>;
-  /** The limit of the call that has opened the file. */
-  readonly limit: Limit | undefined;
-  /** Number of `lock` calls that wait for the lock or have got it. */
-  calls: number;
+/** A lock that `Chubby.lock` has returned, with the handle that was opened for it. */
+interface GrantedLock {
+  readonly file: OpenFile;
+  readonly lock: HeldLock;
+  readonly lockDelayMs: number;
 }
 
 export type FileLockStatus = Extract<JsonAnswer, { readonly type: "lock" }>;
@@ -144,11 +143,8 @@ export class Chubby {
   private readonly files = new Map<number, OpenFile>();
   /** The events of handles that are being opened. An event can overtake the answer to its handle's `open`. */
   private readonly earlyEvents = new Map<number, [EventName, string][]>();
-  /**
-   * Files that {@link lock} has opened or is opening, by path. An entry outlives its session, until a call finds it
-   * expired. If an entry in use were dropped, the next call would open a second handle and wait behind the first.
-   */
-  private readonly locks = new Map<string, LockFile>();
+  /** The locks that {@link lock} has returned and that have not been released, by path. */
+  private readonly locks = new MultiMap<string, GrantedLock>();
   private handles = 0;
   private isClosed = false;
   private closing: Promise<void> | undefined;
@@ -364,10 +360,10 @@ export class Chubby {
   }
 
   /**
-   * Waits for a lock, across outages, failovers and session expiries. The file is created if necessary. The lock
-   * belongs to this client, not to the call: further calls for the same path return the same lock, and releasing it
-   * releases it for all of them.
-   * @throws ChubbyError `busy` if another client still holds the lock after `timeoutMs`, `unreachable` if no master has
+   * Waits for a lock, across outages, failovers and session expiries. The file is created if necessary. Each call waits
+   * for its own turn, so two calls of one client exclude each other as two clients do. A call gives up this client's
+   * earlier locks of the path whose `isHeld` is false.
+   * @throws ChubbyError `busy` if somebody else still holds the lock after `timeoutMs`, `unreachable` if no master has
    *   answered by then, or a reason such as `permission` if the cell refuses the lock. The file may have been created.
    *   If the failed call has obtained the lock, the client releases it.
    * @example
@@ -381,20 +377,19 @@ export class Chubby {
   }
 
   private async lockWithin(path: string, mode: LockMode, open: OpenFileOptions, limit?: Limit): Promise<HeldLock> {
-    for (;;) {
-      const used = this.fileFor(path, open, limit);
-      let file: OpenFile | undefined;
+    this.abandonLocks(path);
+    for (let file: OpenFile | undefined; ;) {
       try {
-        file = await used.opening;
-        return await file.acquireWithin(mode, limit);
+        // Each call has its own handle, because the cell queues handles, and gives each holder a new sequencer.
+        file ??= await this.openForLock(path, open, limit);
+        return this.granted({ file, lock: await file.acquireWithin(mode, limit), lockDelayMs: open.lockDelayMs ?? 0 });
       } catch (error) {
-        if (--used.calls === 0) void this.closeLock(path, used).catch(() => {});
+        if (hasReason(error, "lockLost") && limit?.signal.aborted !== true) continue;
+        void file?.closeNow().catch(() => {});
+        file = undefined;
         limit?.signal.throwIfAborted();
         if (this.isClosed) throw closed();
-        // Another call for the same lock was opening the file, and has given up. This one has its own limit.
-        if (file === undefined && used.limit?.signal.aborted === true) continue;
-        if (!hasReason(error, "expired", "invalidHandle", "lockLost")) throw error;
-        if (!hasReason(error, "lockLost")) this.forget(path, used);
+        if (!hasReason(error, "expired", "invalidHandle")) throw error;
       }
     }
   }
@@ -552,40 +547,42 @@ export class Chubby {
     return live;
   }
 
-  private fileFor(path: string, options: OpenFileOptions, limit: Limit | undefined): LockFile {
-    // The last call that fails closes the file, so the limit only has to stop the retries.
-    const open = (): Promise<OpenFile> => {
-      const handle = this.newHandle();
-      return untilAnswered(
-        () => this.openHandle(handle, path, { ...options, create: options.create ?? "may" }, limit),
-        limit,
-        ({ message }) => this.calls.logger.warn(`still waiting for the lock of ${path}: ${message}`),
-      );
-    };
-    const used = this.locks.get(path) ?? { opening: open(), limit, calls: 0 };
-    used.calls++;
-    if (this.locks.get(path) === used) return used;
-    this.locks.set(path, used);
-    used.opening.then(
-      (file) => (file.releaseLock = () => this.closeLock(path, used)),
-      // Forget a failed open, so that the next call tries again.
-      () => this.forget(path, used),
+  private openForLock(path: string, options: OpenFileOptions, limit: Limit | undefined): Promise<OpenFile> {
+    const handle = this.newHandle();
+    return untilAnswered(
+      () => this.openHandle(handle, path, { ...options, create: options.create ?? "may" }, limit),
+      limit,
+      ({ message }) => this.calls.logger.warn(`still waiting for the lock of ${path}: ${message}`),
     );
-    return used;
+  }
+
+  /** Remembers a lock until it is released, which closes its file. */
+  private granted(entry: GrantedLock): HeldLock {
+    const { file, lock } = entry;
+    this.locks.add(file.path, entry);
+    file.releaseLock = () => {
+      this.locks.delete(file.path, entry);
+      return file.closeNow();
+    };
+    return lock;
   }
 
   /**
-   * Releases a lock by closing its file. If another `lock` call is still waiting for the same lock, it opens the file
-   * again.
+   * Gives up this client's locks of a path that are lost or in doubt. A leader that sees `isHeld` turn false asks for
+   * the lock again. If its session then survived, it would wait for ever behind its own earlier lock.
    */
-  private async closeLock(path: string, used: LockFile): Promise<void> {
-    this.forget(path, used);
-    await (await used.opening).closeNow();
-  }
-
-  /** Forgets a lock file, unless another call has opened the path again in the meantime. */
-  private forget(path: string, used: LockFile): void {
-    if (this.locks.get(path) === used) this.locks.delete(path);
+  private abandonLocks(path: string): void {
+    for (const entry of this.locks.get(path)) {
+      const { file, lock, lockDelayMs } = entry;
+      if (lock.isHeld) continue;
+      this.locks.delete(path, entry);
+      file.endLock();
+      if (file.hasExpired) continue;
+      const close = (): void => void file.closeNow().catch(() => {});
+      // The holder has not said that its work is over, and the cell applies no lock-delay to a release. So wait here.
+      if (lockDelayMs > 0) setTimeout(close, lockDelayMs).unref();
+      else close();
+    }
   }
 
   private notifyHandle(handle: number, event: EventName, path: string): void {

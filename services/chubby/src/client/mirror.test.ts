@@ -92,13 +92,33 @@ async function twoCells(t: TestContext) {
 
 test("a file with a read ACL is not mirrored", async (t) => {
   const { source, target, errors, start } = await twoCells(t);
-  await source.open("/acl/some", { create: "must", contents: "*" });
+  await source.open("/acl/some", { create: "must", contents: "*", acl: { read: "", write: "some", change: "some" } });
   await source.open("/config/key", { create: "must", acl: { read: "some", write: "", change: "" } });
   const stop = start("/config");
   await until("it is reported", () => errors.includes("/config/key"));
   await stop();
   assert.equal(await target.read("/copy/key"), undefined);
 });
+
+for (const [path, readers] of [
+  ["/config/d/key", "*"],
+  ["/config/d/key", "ann"],
+  ["/config/d", "*"],
+  ["/config", "ann"],
+] as const) {
+  test(`the copy of ${path} is removed when its read ACL changes to a list with ${readers}`, async (t) => {
+    const { source, target, errors, start } = await twoCells(t);
+    const acl = { read: "some", write: "some", change: "some" };
+    await source.open("/acl/some", { create: "must", contents: readers, acl });
+    await source.open("/config/d/key", { create: "must" });
+    const stop = start("/config");
+    await until("it is copied", async () => (await target.read("/copy/d/key")) !== undefined);
+    await (await source.open(path, { rights: ["change"] })).setAcl(acl);
+    await until("it is reported", () => errors.includes(path));
+    await stop();
+    assert.equal(await target.read(path.replace("/config", "/copy")), undefined);
+  });
+}
 
 test("the copy of a single file is removed with it", async (t) => {
   const { source, target, start } = await twoCells(t);

@@ -5,10 +5,10 @@
  */
 
 import { pause } from "@quorate/calls";
-import type { Stat } from "@quorate/chubby-protocol";
+import { parentOf, type Stat } from "@quorate/chubby-protocol";
 
 import { Chubby, type ChubbyOptions } from "./chubby.ts";
-import { ChubbyError } from "./errors.ts";
+import { ChubbyError, hasReason } from "./errors.ts";
 import type { FileContents, OpenFile } from "./open-file.ts";
 
 export interface MirrorOptions {
@@ -88,9 +88,13 @@ export class Mirror {
   private async copy(path: string, signal: AbortSignal): Promise<void> {
     const { target } = this.options;
     const place = this.targetOf(path);
-    const file = await this.source.read(path, { signal });
+    // An event may still arrive from a directory that is no longer mirrored.
+    if (path !== this.options.from && !this.watched.has(parentOf(path))) return;
+    const file = await this.readSource(path, signal);
     const old = await target.read(place, { signal });
-    if (file !== undefined && file.stat.acl.read !== "") {
+    if (file === "restricted") {
+      await this.unwatch(path);
+      await this.remove(place, signal);
       throw new ChubbyError("permission", "it is not mirrored, because it has a read ACL, which its copy would lack");
     }
     this.hasSource ||= file !== undefined;
@@ -117,6 +121,19 @@ export class Mirror {
       if (!isSame(child, copy)) await this.update(child.path, signal);
     }
     for (const rest of copies.keys()) await this.remove(rest, signal);
+  }
+
+  /** Reads a source file, unless it has a read ACL. */
+  private async readSource(path: string, signal: AbortSignal): Promise<FileContents | "restricted" | undefined> {
+    try {
+      const file = await this.source.read(path, { signal });
+      return file === undefined || file.stat.acl.read === "" ? file : "restricted";
+    } catch (error) {
+      if (!hasReason(error, "permission")) throw error;
+      // No ACL forbids this call. If it fails too, the cell refuses the mirror's token, and the copy must stay.
+      await this.source.lockStatus("/", { signal });
+      return "restricted";
+    }
   }
 
   private async write(place: string, { contents }: FileContents, signal: AbortSignal): Promise<void> {
@@ -146,8 +163,17 @@ export class Mirror {
       if (event === "handleInvalid") this.watched.delete(path);
       this.note(changed);
     };
-    const options = { rights: ["read"], interests: ["children"], onEvent, signal } as const;
+    const options = { rights: ["read"], interests: ["children", "contents"], onEvent, signal } as const;
     this.watched.set(path, await this.source.open(path, options));
+  }
+
+  /** Stops watching a directory and those below it. */
+  private async unwatch(path: string): Promise<void> {
+    for (const [each, directory] of this.watched) {
+      if (each !== path && !each.startsWith(path === "/" ? path : `${path}/`)) continue;
+      this.watched.delete(each);
+      await directory.close(IN_BACKGROUND);
+    }
   }
 
   private targetOf(path: string): string {
@@ -161,7 +187,6 @@ export class Mirror {
  * have been missed.
  */
 function isSame(file: Stat, copy: Stat | undefined): boolean {
-  return (
-    !file.isDirectory && copy?.isDirectory === false && copy.checksum === file.checksum && copy.length === file.length
-  );
+  if (file.isDirectory || file.acl.read !== "") return false;
+  return copy?.isDirectory === false && copy.checksum === file.checksum && copy.length === file.length;
 }

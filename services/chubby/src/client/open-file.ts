@@ -99,6 +99,8 @@ export class OpenFile {
   private readonly running = new Set<Promise<unknown>>();
   /** Number of calls that are waiting for the lock. */
   private waiting = 0;
+  /** Whether a caller is waiting for the result of `acquire` or `tryAcquire`. */
+  private isAsked = false;
   private closing: Promise<unknown> | undefined;
   private closed: Promise<void> | undefined;
 
@@ -190,7 +192,8 @@ export class OpenFile {
   }
 
   /**
-   * Waits for the file's lock. If this handle holds it already, the result is the same lock.
+   * Waits for the file's lock. A handle serves one holder at a time, so concurrent callers use `Chubby.lock` instead.
+   * @throws ChubbyError `badRequest` if this handle holds the lock already, or waits for it.
    * @throws ChubbyError `expired` if the session has ended, `permission`, or `invalidHandle` if the file was deleted.
    * @throws QuorateError `busy` or `unavailable` after `timeoutMs`, or `cancelled`. The client then withdraws the
    *   request.
@@ -199,7 +202,7 @@ export class OpenFile {
    */
   async acquire(options?: AcquireOptions): Promise<HeldLock> {
     const mode = modeOf(options);
-    return withLimit(options, (limit) => this.acquireWithin(mode, limit), ACQUIRE_OPTIONS, this.path);
+    return this.askAlone(options, (limit) => this.acquireWithin(mode, limit));
   }
 
   /** @internal */
@@ -218,7 +221,8 @@ export class OpenFile {
   }
 
   /**
-   * Takes the file's lock if it is free. Resolves to `undefined` if another client holds it.
+   * Takes the file's lock if it is free. Resolves to `undefined` if another handle holds it.
+   * @throws ChubbyError `badRequest` if this handle holds the lock already, or waits for it.
    * @throws ChubbyError `unreachable` if no master answers within `timeoutMs`, `expired` if the session has ended,
    *   `permission`, or `invalidHandle` if the file was deleted. If its `outcome` is `unknown`, the session may hold
    *   the lock: release it, or close the file.
@@ -227,8 +231,7 @@ export class OpenFile {
    */
   async tryAcquire(options?: AcquireOptions): Promise<HeldLock | undefined> {
     const mode = modeOf(options);
-    const take = (limit?: Limit) => this.request(limit, () => this.takeIfFree(mode, limit));
-    return withLimit(options, take, ACQUIRE_OPTIONS, this.path);
+    return this.askAlone(options, (limit) => this.request(limit, () => this.takeIfFree(mode, limit)));
   }
 
   /**
@@ -438,6 +441,32 @@ export class OpenFile {
    */
   private isSuperseded(lock: HeldLock): boolean {
     return this.lock === undefined ? this.waiting > 0 : this.lock !== lock;
+  }
+
+  /**
+   * Runs a caller's request for the lock, unless the handle serves another caller. The cell knows only handles, so both
+   * callers would hold the lock together.
+   */
+  private async askAlone<T>(options: CallOptions | undefined, take: (limit?: Limit) => Promise<T>): Promise<T> {
+    const inUse = (): ChubbyError => {
+      const remedy = "release it first, or call cell.lock(path), which lets concurrent callers take turns";
+      return new ChubbyError("badRequest", `this handle already holds or awaits the lock of ${this.path}: ${remedy}`);
+    };
+    const ask = async (limit?: Limit): Promise<T> => {
+      // Ask the cell, because the caller may have learnt of the lock's loss before the event has arrived here.
+      if (this.lock?.isHeld === true) {
+        const answer = await this.calls.call("check", { sequencer: this.lock.sequencer }, limit);
+        if (answer.type === "checked" && answer.isValid) throw inUse();
+      }
+      return take(limit);
+    };
+    if (this.isAsked) throw inUse();
+    this.isAsked = true;
+    try {
+      return await withLimit(options, ask, ACQUIRE_OPTIONS, this.path);
+    } finally {
+      this.isAsked = false;
+    }
   }
 
   /** Queues a request for the lock, and withdraws it if the limit is reached. */

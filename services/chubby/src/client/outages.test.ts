@@ -68,15 +68,52 @@ test("a lock that survives a jeopardy is held again, and one that was released m
   const reconnect = cutOff(cell);
   await skip(settings.leaseMs, "jeopardy");
   assert.deepEqual([kept.isHeld, kept.signal.aborted], [false, true]);
-  const [again, release] = [cell.lock("/kept"), released.release()];
+  const release = released.release();
   reconnect();
   await until("safe", () => events.includes("safe"));
   assert.deepEqual([kept.isHeld, kept.signal.aborted, signal.aborted, released.isHeld], [true, false, true, false]);
   await release;
   assert.deepEqual([await other.check(kept.sequencer), await other.check(released.sequencer)], [true, false]);
-  assert.equal(await again, kept);
   await kept.release();
   assert.deepEqual([kept.isHeld, kept.signal.aborted, await other.check(kept.sequencer)], [false, true, false]);
+});
+
+for (const lockDelayMs of [0, 1]) {
+  test(`a leader that asks again during a jeopardy does not wait behind itself, with lockDelayMs ${lockDelayMs}`, async (t) => {
+    const { cell, other, skip } = await setUp(t);
+    const first = await cell.lock("/x", { lockDelayMs });
+    const reconnect = cutOff(cell);
+    await skip(settings.leaseMs, "jeopardy");
+    const again = cell.lock("/x");
+    reconnect();
+    const second = await again;
+    assert.deepEqual([first.isHeld, second.isHeld, await other.check(first.sequencer)], [false, true, false]);
+  });
+}
+
+test("concurrent calls of one client hold a lock one after the other", async (t) => {
+  const { cell } = await setUp(t);
+  let last = 0;
+  const nextInvoice = async (): Promise<number> => {
+    await using lock = await cell.lock("/invoices");
+    const number = last + 1;
+    assert.ok(await cell.check(lock.sequencer));
+    return (last = number);
+  };
+  const numbers = await Promise.all(Array.from({ length: 5 }, nextInvoice));
+  assert.deepEqual(new Set(numbers), new Set([1, 2, 3, 4, 5]));
+});
+
+test("a handle refuses a second caller while the first awaits or holds its lock", async (t) => {
+  const file = await (await setUp(t)).cell.open("/x", { create: "must" });
+  const refusal = { reason: "badRequest", message: /cell\.lock/ };
+  const first = file.acquire();
+  await assert.rejects(file.acquire(), refusal);
+  const lock = await first;
+  await assert.rejects(file.tryAcquire(), refusal);
+  assert.ok(lock.isHeld);
+  await lock.release();
+  assert.ok((await file.acquire()).isHeld);
 });
 
 test("a lock that was broken during a jeopardy is not held when the session is safe", async (t) => {
@@ -172,7 +209,7 @@ test("an open fails if its session expires before the answer arrives", async (t)
   await assert.rejects(cell.open("/x", { create: "may" }), { reason: "expired", outcome: "unknown" });
 });
 
-test("calls for one lock share it, even if the session began only after several tries", async (t) => {
+test("a second call for a lock waits for the first, even if the session began only after several tries", async (t) => {
   const { cell } = await setUp(t, { timeoutMs: 50 });
   const reconnect = cutOff(cell);
   const read = cell.read("/x", { timeoutMs: 20 });
@@ -181,7 +218,10 @@ test("calls for one lock share it, even if the session began only after several 
   for (let i = 0; i < 3; i++) await assert.rejects(cell.connect(), { reason: "unreachable" });
   reconnect();
   const lock = await first;
-  assert.equal(await cell.lock("/x", { timeoutMs: 10_000 }), lock);
+  const second = cell.lock("/x", { timeoutMs: 10_000 });
+  await until("it waits", async () => (await cell.lockStatus("/x", { timeoutMs: 10_000 })).waiting === 1);
+  await lock.close({ timeoutMs: 10_000 });
+  assert.ok((await second).generation > lock.generation);
 });
 
 test("a lock whose session has expired is taken again in the next session", async (t) => {
@@ -439,6 +479,7 @@ test("a listing tells nothing about the contents of a file that the caller may n
   const { cell } = await setUp(t);
   await cell.open("/d/open", { create: "must", contents: "a" });
   const file = await cell.open("/d/secret", { create: "must", contents: "a", rights: ["change"] });
+  await cell.open("/acl/nobody", { create: "must", acl: { read: "", write: "nobody", change: "nobody" } });
   await file.setAcl({ read: "nobody", write: "", change: "" });
   const [open, secret] = await cell.list("/d");
   assert.deepEqual([open?.length, secret?.length, secret?.checksum], [1, 0, 0]);

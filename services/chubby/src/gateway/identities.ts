@@ -8,6 +8,12 @@ import { OPERATOR } from "@quorate/chubby-protocol";
 
 import type { Caller } from "./call-port.ts";
 
+const TOKEN = /^[!-~]{16,}$/;
+
+/** The reason that a client is given if {@link Identities.admits} refuses it. */
+export const NAMELESS =
+  "this cell admits only clients with a valid token or certificate: pass the `token` option, or set QUORATE_TOKEN for a command. To admit others, start the nodes with --chubby-anonymous allow";
+
 export class Identities {
   /**
    * Maps the SHA-256 of each token to the name that it authenticates. Tokens are hashed so that the duration of a
@@ -20,15 +26,35 @@ export class Identities {
    */
   private readonly cache = new WeakMap<Caller | Socket, readonly string[]>();
 
+  private readonly admitsAnonymous: boolean;
+
   /**
    * Loads the known tokens.
-   * @param tokens - One principal and its token per line, separated by a space.
+   * @param tokens - One principal and its token per line, separated by a space. A line that begins with `#` is skipped.
+   * @param admitsAnonymous - Whether a client that proves no name may use the cell, as far as the ACLs allow.
+   * @throws Error that names the first line that cannot be used. It does not quote the line, which may hold a secret.
    */
-  constructor(tokens: string = "") {
-    for (const line of tokens.split("\n")) {
-      const [principal = "", token] = line.trim().split(/\s+/);
-      if (token !== undefined) this.principals.set(hashOf(token), principal);
+  constructor(tokens: string = "", admitsAnonymous: boolean = true) {
+    this.admitsAnonymous = admitsAnonymous;
+    for (const [index, line] of tokens.split("\n").entries()) {
+      const [principal = "", token, ...more] = line.trim().split(/\s+/);
+      if (principal === "" || principal.startsWith("#")) continue;
+      const wrong = (reason: string): Error => new Error(`line ${index + 1} ${reason}`);
+      if (token === undefined || more.length > 0 || /[:=,;]$/.test(principal)) {
+        throw wrong("must have a name and its token, with only a space between them");
+      }
+      if (!TOKEN.test(token)) {
+        throw wrong("needs a token of at least 16 ASCII characters; `openssl rand -hex 32` prints a good one");
+      }
+      if (this.principals.getOrInsert(hashOf(token), principal) !== principal) {
+        throw wrong("has the token of another name");
+      }
     }
+  }
+
+  /** Whether a client may use the cell at all. */
+  admits(caller: Caller): boolean {
+    return this.admitsAnonymous || this.of(caller).length > 0;
   }
 
   /**

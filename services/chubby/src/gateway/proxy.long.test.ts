@@ -12,7 +12,7 @@ import { masterOf } from "../client/master-client.fixture.ts";
 import { ChubbyProxy } from "./proxy.ts";
 
 test("clients of a proxy keep their sessions with few requests, and their caches are never outdated", async (t) => {
-  const cell = await startCell(t, { tokens: "ann 4711" });
+  const cell = await startCell(t, { tokens: "ann the-token-of-ann" });
   const proxy = new ChubbyProxy({ endpoints: [cell] });
   const endpoint = formatAddress(await proxy.listen({ host: "127.0.0.1", port: 0 }));
   t.after(() => proxy.close());
@@ -23,7 +23,7 @@ test("clients of a proxy keep their sessions with few requests, and their caches
   };
   const master = masterOf(proxy);
   const asked = t.mock.method(master, "send");
-  const clients = Array.from({ length: 20 }, () => connect([endpoint], "4711"));
+  const clients = Array.from({ length: 20 }, () => connect([endpoint], "the-token-of-ann"));
   const file = await connect([cell]).open("/x", { create: "must", contents: "0" });
   for (let i = 1; i <= 5; i++) {
     await file.write(String(i));
@@ -39,8 +39,8 @@ test("clients of a proxy keep their sessions with few requests, and their caches
   const together = calls.filter((name) => name === "keepAlives").length;
   assert.ok(together < 60, `${together} requests`);
   // A client's token authenticates it to the cell through the proxy.
-  await clients[0]!.open("/acl/ann", { create: "must", contents: "ann" });
   const acl = { read: "ann", write: "ann", change: "ann" };
+  await clients[0]!.open("/acl/ann", { create: "must", contents: "ann", acl });
   await clients[0]!.open("/secret", { create: "must", contents: "", acl });
   assert.ok(await clients[1]!.read("/secret"));
   const stranger = connect([endpoint]).read("/secret");

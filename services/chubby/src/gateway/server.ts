@@ -25,7 +25,8 @@ import {
 
 import { type Caller, type CallHandler, CallPort, relayed } from "./call-port.ts";
 import { CALL_NAMES, type CallName, readCall, readKeepAlives, responseTo } from "./calls.ts";
-import { Identities } from "./identities.ts";
+import { Identities, NAMELESS } from "./identities.ts";
+import { openListIn } from "./open-lists.ts";
 
 export interface ChubbyServerOptions {
   readonly group: Group<CellResult>;
@@ -151,12 +152,16 @@ export class ChubbyServer {
   private handlerOf(name: CallName): CallHandler {
     const isGrowing = GROWING.has(name);
     return (body, caller, reply) => {
+      // A KeepAlive needs no name, because only an admitted client has a session, and a proxy sends it without one.
+      if (name !== "keepAlive" && !this.identities.admits(caller)) return reply(refusal("permission", NAMELESS));
       const call = readCall(name, body, this.identities.of(caller));
       if (typeof call === "string") return reply(refusal("badRequest", call));
       // Keep serving KeepAlives during a shutdown. A running write may be waiting for clients to invalidate their
       // caches, and they acknowledge that in their KeepAlives.
       if (this.isDraining && call.type !== "keepAlive") return reply(responseTo({ type: "notMaster" }));
       if (isGrowing && this.quota.isExceededBy(this.marginOf(call))) return reply(refusal("quota", "the cell is full"));
+      const openList = this.isMaster ? openListIn(this.cell, call) : undefined;
+      if (openList !== undefined) return reply(refusal("badRequest", openList));
       this.ask(call, caller, (answer) => reply(() => responseTo(answer)));
     };
   }
@@ -276,6 +281,6 @@ function executed(outcome: Outcome<CellResult>): Executed {
   }
 }
 
-function refusal(code: "badRequest" | "quota", reason: string): HttpResponse {
+function refusal(code: "badRequest" | "permission" | "quota", reason: string): HttpResponse {
   return responseTo({ type: "refused", code, reason });
 }

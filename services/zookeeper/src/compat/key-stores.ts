@@ -65,11 +65,7 @@ function readStore<T>(
   );
   if (file === "") return undefined;
   // As in ZooKeeper, a trailing newline in the password file is not part of the password.
-  const password =
-    passwordFile === ""
-      ? inline
-      : readText(passwordFile)
-          .replace(/\r?\n$/, "");
+  const password = passwordFile === "" ? inline : readText(passwordFile).replace(/\r?\n$/, "");
   const bytes = readFile(file);
   const format = type.toUpperCase() === "BCFKS" ? undefined : formatOf(bytes);
   if (format === undefined) {
