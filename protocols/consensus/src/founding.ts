@@ -16,7 +16,7 @@ import { NO_QUOTAS } from "./replica/cluster-settings.ts";
 import type { ReplicaRecord } from "./replica/messages.ts";
 import type { Replica } from "./replica/replica.ts";
 import { outcomeCodec, ReplicatedState, type StateSource } from "./replica/replicated-state.ts";
-import type { SnapshotSource, StateMachine } from "./replica/state-machine.ts";
+import type { SnapshotSource } from "./replica/state-machine.ts";
 import { isValuePiece, type OnLost, ValueSink } from "./values/value-pieces.ts";
 import type { Values } from "./values/values.ts";
 import type { VirtualLogVocabulary } from "./virtual-log/messages.ts";
@@ -55,37 +55,6 @@ export function* firstSnapshot(version: number, machine: SnapshotSource): Genera
   // A new replica has no sessions, so no result is encoded, and any codec for results will do.
   yield state.write(outcomeCodec(uint));
   for (let piece = machine.next(); piece !== undefined; piece = machine.next()) yield piece;
-}
-
-/**
- * Edits a snapshot: loads its pieces into the empty `machine`, calls `change`, and returns the pieces of the new
- * snapshot. Large values that the machine keeps on disk are copied without being loaded, so `change` must not read
- * them.
- * @throws MalformedInput if the pieces were not written by this kind of state machine.
- */
-export async function* editSnapshot(
-  pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
-  machine: StateMachine<unknown>,
-  change: () => void,
-): AsyncGenerator<Uint8Array, void> {
-  const sink = machine.receive();
-  let isMachinePiece = false;
-  for await (const piece of pieces) {
-    if (isMachinePiece) sink.write(piece);
-    else yield piece;
-    // A snapshot has the large values first, then one piece with the replica's own state, then the state machine's
-    // pieces.
-    isMachinePiece ||= !isValuePiece(piece);
-  }
-  sink.finish?.();
-  machine.install(sink);
-  change();
-  const source = machine.snapshot();
-  try {
-    for (let piece = source.next(); piece !== undefined; piece = source.next()) yield piece;
-  } finally {
-    source.close();
-  }
 }
 
 /**

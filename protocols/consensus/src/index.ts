@@ -1,12 +1,5 @@
 export { type Engine, type LogSettings } from "./engine.ts";
-export {
-  editSnapshot,
-  firstSnapshot,
-  type FoundingState,
-  foundingRecords,
-  type NewGroup,
-  openFoundingState,
-} from "./founding.ts";
+export { firstSnapshot, type FoundingState, foundingRecords, type NewGroup, openFoundingState } from "./founding.ts";
 export { type EngineName, engines, isEngineName, virtualLog, virtualLogPlaceholder } from "./engines.ts";
 export type { LeaderNote } from "./leader/context.ts";
 export { LEADER_TIMES, type LeaderSettings } from "./leader/settings.ts";
@@ -45,6 +38,7 @@ export {
   type RowSource,
 } from "./replica/snapshot-format.ts";
 export type { ExternalState, PendingDigest, VersionedCommand } from "./replica/external-state.ts";
+export { fencedToken } from "./replica/fence.ts";
 export { replicaFormat } from "./replica/format.ts";
 export { Replica } from "./replica/replica.ts";
 export type { Applied, SnapshotSink, SnapshotSource, Preview, StateMachine } from "./replica/state-machine.ts";

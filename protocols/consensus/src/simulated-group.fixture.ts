@@ -12,6 +12,7 @@ import type { LogSettings } from "./engine.ts";
 import { type EngineName, virtualLog } from "./engines.ts";
 import { NodeReplica } from "./replica/node-replica.ts";
 import { REPLICA_DEFAULTS } from "./replica/config.ts";
+import type { Continuation } from "./replica/fence.ts";
 import { Journal } from "./replica/journal.ts";
 import type { ReadLevel, ReplicaVocabulary } from "./replica/messages.ts";
 import type { VirtualLogVocabulary } from "./virtual-log/messages.ts";
@@ -30,6 +31,12 @@ interface GroupOptions {
   /** The range of the links' delays. Default: 1 to 5 ms. */
   readonly latencyMs?: readonly [number, number];
   readonly log?: LogSettings;
+  /** Creates a member's state machine at each start. */
+  readonly createJournal?: () => Journal;
+  /** Set for a group that continues from older data. */
+  readonly continuation?: Continuation;
+  /** How long the constructor runs the group. Default: 3 s, which is enough to elect a leader. */
+  readonly settleMs?: number;
 }
 
 export class SimulatedGroup {
@@ -44,9 +51,9 @@ export class SimulatedGroup {
   loses: (from: NodeId, to: NodeId, message: unknown, isUrgent: boolean) => boolean = () => false;
   private commands = 0;
 
-  /** Runs the group until it has had time to elect a leader. */
   constructor(engine: EngineName, options: GroupOptions = {}) {
     const { nodes = ["a", "b", "c"], seed = 0, bytesPerMs = 0, latencyMs = [1, 5], log = {} } = options;
+    const { createJournal = () => new Journal(), continuation, settleMs = 3000 } = options;
     this.nodes = nodes;
     const config = { ...REPLICA_DEFAULTS, ...(seed % 2 === 1 && { checkpointBytes: 500 }) };
     const loses: SimulatedGroup["loses"] = (...all) => this.loses(...all);
@@ -59,7 +66,11 @@ export class SimulatedGroup {
       seed,
       nodes,
       bytesPerMs,
-      create: () => new LossyMember(virtualLog(engine, { voters: nodes }, log), new Journal(), config),
+      create: () => {
+        const member = new LossyMember(virtualLog(engine, { voters: nodes }, log), createJournal(), config);
+        if (continuation !== undefined) member.continueAs(continuation);
+        return member;
+      },
       latencyMs,
       lossPermille: seed === 0 ? 0 : 10,
       syncMs: [1, seed === 0 ? 2 : 40],
@@ -70,7 +81,7 @@ export class SimulatedGroup {
         this.notes.push("reason" in note.note ? `${type} ${String(note.note.reason)}` : type);
       },
     });
-    this.simulation.runFor(3000);
+    this.simulation.runFor(settleMs);
     this.notes.length = 0;
   }
 

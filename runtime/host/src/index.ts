@@ -52,7 +52,7 @@ export { Channel, type Remote } from "./server/thread/channel.ts";
 export { type NodeGroup, type SavedState } from "./core/group/node-group.ts";
 export { type ServiceNode, ThreadNode } from "./server/thread/thread-node.ts";
 export { type ThreadProcesses } from "./server/thread/thread-processes.ts";
-export { type ClusterIdentity, givenName, type Origin } from "@quorate/consensus/admission";
+export { type ClusterIdentity, fencedState, givenName, type Origin } from "@quorate/consensus/admission";
 export { unusedName } from "./server/members/reused-name.ts";
 export { isUnstartedMember, unstartedMember } from "./core/unstarted-member.ts";
 export type { PeerLogin } from "./server/transport/login.ts";

@@ -21,7 +21,7 @@ export type {
   ThreadHost,
   ThreadService,
 } from "./service-host.ts";
-export type { ImportedSnapshot, NamedPort, Service, ServiceMachine, ServiceModule } from "./service.ts";
+export type { ImportedSnapshot, NamedPort, Service, ServiceModule } from "./service.ts";
 export { LISTED_PARTICIPANTS, lockPage, type LockQuery, NAME_LENGTH, PAGE, withAncestors } from "./views/lock-page.ts";
 export { LockQueues } from "./views/lock-queues.ts";
 export { previewOf } from "./views/preview.ts";

@@ -80,7 +80,7 @@ export interface ServiceModule<S = object> {
    * Returns undefined if that id has no replicated log. Required if the service has `engines`.
    * @param dataDir - The directory whose log the machine will apply, if it gets more than a snapshot.
    */
-  readonly machine?: (index: number, dataDir?: string) => ServiceMachine | undefined;
+  readonly machine?: (index: number, dataDir?: string) => StateMachine<unknown> | undefined;
   /**
    * Reads a snapshot file of the system that this service replaces, such as etcd, for `quorate restore`. Returns
    * undefined if the file has another format.
@@ -94,13 +94,8 @@ export interface ServiceModule<S = object> {
   readonly restore?: (dataDir: string, pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>) => Promise<string>;
 }
 
-export interface ServiceMachine extends StateMachine<unknown> {
-  /** For `--bump-revision`: skips revisions that clients of the former cluster may have seen. */
-  bumpRevision?(amount: number): void;
-}
-
 export interface ImportedSnapshot {
   /** An id derived from the snapshot's content, so that all members which restore it create the same cluster. */
   readonly id: string;
-  readonly machine: ServiceMachine;
+  readonly machine: StateMachine<unknown>;
 }

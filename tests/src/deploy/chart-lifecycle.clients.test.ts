@@ -246,12 +246,7 @@ async function restores(): Promise<void> {
     const waiting = kubelet.start(pod, "restore");
     if (FOUNDERS.includes(pod)) {
       await waiting.prints(/waiting for: kubectl exec/);
-      const ran = await kubelet.exec(
-        pod,
-        ["sh", "/etc/quorate/chart/restore.sh", "--bump-revision=1000000000"],
-        "restore",
-        backup,
-      );
+      const ran = await kubelet.exec(pod, ["sh", "/etc/quorate/chart/restore.sh"], "restore", backup);
       assert.equal(ran.status, 0, ran.stderr);
     }
     assert.equal(await waiting.ended(), 0);

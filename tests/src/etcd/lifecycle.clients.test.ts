@@ -277,7 +277,7 @@ test("all members serve again after their directories were put back from snapsho
   for (const machine of all) machine.restoreSnapshot();
   for (const machine of all) machine.start(listOf(...all));
   for (const machine of all) await machine.hasData();
-  assert.match(c.process!.stderr, /resumes from the disk of c.*fencing tokens may repeat/);
+  assert.match(c.process!.stderr, /resumes from the disk of c.*the restore are lost/);
   assert.equal(await a.etcdctl.do(["get", "last"]), "last\nb\n");
   assert.deepEqual(await Promise.all(all.map((machine) => machine.id())), ids);
   // Only a voter can lead.

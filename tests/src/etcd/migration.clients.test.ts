@@ -40,7 +40,7 @@ async function restore(cluster: Cluster, file: string): Promise<void> {
   for (const name of NAMES) {
     fs.rmSync(cluster.dataDir(name), { recursive: true, force: true });
     const place = ["--data-dir", cluster.dataDir(name), "--name", name, "--cluster", members];
-    const { status, stdout, stderr } = await quorate("restore", file, ...place);
+    const { status, stdout, stderr } = await quorate("restore", file, ...place, "--reuse-tokens");
     assert.equal(status, 0, stderr);
     // The printed advice must keep the etcd API on the port to which etcd clients already connect.
     assert.match(stdout, /quorate etcd .*\n.* --peer-port \d+ --etcd-port /);
@@ -90,8 +90,10 @@ test("data moves from etcd to Quorate and back, through the loss of two of three
     await cluster.start(first);
     assert.equal(await etcdctl.do(["get", "written", "--print-value-only"]), "here\n");
 
+    // The recovery has raised the revision. etcd hashes nothing at a compacted revision, so write once more.
+    await etcdctl.do(["put", "written", "again"]);
     content = await etcdctl.do(KEPT);
-    revision++;
+    revision = (await etcdctl.json("get", "written")).header.revision ?? 0;
     hash = await hashAt(etcdctl, revision);
     await etcdctl.do(["user", "add", "root", "--new-user-password=pw"]);
     await etcdctl.do(["user", "grant-role", "root", "root"]);

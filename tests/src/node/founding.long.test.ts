@@ -371,8 +371,8 @@ test("after snapshots from different times were put back, the outdated disks abs
     }
     for (const name of NAMES) await cluster.takesPart(name, "voters");
     await has(cluster, "n1", "n2");
-    assert.match(cluster.log("n3"), /are lost, and revisions and fencing tokens may repeat/);
-    assert.match(await doctor(), /has resumed from rolled-back disks .* fencing tokens may repeat/);
+    assert.match(cluster.log("n3"), /and the restore are lost/);
+    assert.match(await doctor(), /has resumed from rolled-back disks .* writes may be lost/);
   }));
 
 test("a rolled-back disk is set aside once the other members have gone on without it", () =>

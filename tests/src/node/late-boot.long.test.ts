@@ -56,7 +56,7 @@ async function fork(cluster: Cluster, isWitness: boolean): Promise<void> {
 }
 
 /** Restarts the members that give their data up, and checks that all go on with the history of n1 and n2. */
-async function rejoin(cluster: Cluster, names: readonly NodeName[]): Promise<void> {
+async function rejoin(cluster: Cluster, names: readonly NodeName[], warning: RegExp): Promise<void> {
   for (const name of names) {
     assert.equal(await cluster.process(name).ended(), PASSING);
     cluster.launch(name);
@@ -68,7 +68,7 @@ async function rejoin(cluster: Cluster, names: readonly NodeName[]): Promise<voi
     assert.deepEqual(values, ["kept", undefined, "kept"], name);
   }
   assert.ok(fs.readdirSync(cluster.dataDir("n3")).some((name) => name.startsWith("set-aside-")));
-  assert.match(cluster.log("n3"), /are lost.* fencing tokens may repeat/);
+  assert.match(cluster.log("n3"), warning);
   const { stdout } = await quorate("doctor", "--endpoints", cluster.http("n1"));
   assert.match(stdout, /has resumed from rolled-back disks .* may be lost/);
 }
@@ -80,13 +80,13 @@ test("after a fork, quorate resume keeps the writes that were acknowledged since
       const { stdout } = await quorate("resume", "--endpoints", cluster.http("n3"));
       return NAMES.find((name) => stdout.includes(`from the disk of ${name}`));
     });
-    await rejoin(cluster, cluster.others(resumeSource));
+    await rejoin(cluster, cluster.others(resumeSource), /and the restore are lost/);
   }));
 
 for (const engine of ["raft", "zab"] as const) {
   test(`a member whose committed entries the leader lacks sets its data aside and rejoins (${engine})`, () =>
     withCluster({ ...OPTIONS, engine }, async (cluster) => {
       await fork(cluster, false);
-      await rejoin(cluster, ["n3"]);
+      await rejoin(cluster, ["n3"], /are lost.* fencing tokens may repeat/);
     }));
 }

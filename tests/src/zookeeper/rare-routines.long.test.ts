@@ -115,7 +115,7 @@ test("all servers serve again after their directories were put back from snapsho
   for (const id of THREE) copyDataDirectory(snapshot(id), ensemble.dataDir(id));
   ensemble.acknowledged.length = 0;
   for (const id of THREE) ensemble.launch(id);
-  await ensemble.logs(3, /resumes from the disk of 3.*fencing tokens may repeat/);
+  await ensemble.logs(3, /resumes from the disk of 3.*the restore are lost/);
   for (const id of THREE) await ensemble.hasVoters(id, "1 2 3");
   await ensemble.kill(3);
   await ensemble.keepsAll([1, 2]);

@@ -37,7 +37,7 @@ async function hashOf({ etcd }: Pick<ReadyNode, "etcd">, revision: number): Prom
   return String(hash);
 }
 
-test("a backup of a cluster in use becomes a new cluster with the same data", async (t) => {
+test("a backup of a cluster in use becomes a new cluster with the same data, and with --reuse-tokens the same history", async (t) => {
   const directory = temporaryDirectory(t);
   const file = path.join(directory, "backup");
   const { up, nodes } = await startUp(t, path.join(directory, "old"));
@@ -56,7 +56,7 @@ test("a backup of a cluster in use becomes a new cluster with the same data", as
   const cluster = nodes.map(({ name }) => `${name}=127.0.0.1:0`).join(",");
   for (const { name } of nodes) {
     const place = ["--data-dir", path.join(fresh, name), "--name", name, "--cluster", cluster];
-    const restored = await ask("restore", file, ...place, "--force");
+    const restored = await ask("restore", file, ...place, "--force", "--reuse-tokens");
     assert.equal(restored.status, 0, restored.stderr);
     assert.match(restored.stdout, /^Stop all members of the old cluster/m);
     const again = await ask("restore", file, ...place);

@@ -16,15 +16,7 @@ import {
   type SavedGroup,
 } from "@quorate/server";
 import { download } from "@quorate/server/client";
-import {
-  HTTP,
-  nodeTable,
-  PEER,
-  resolveSettings,
-  ServerError,
-  type Setting,
-  wholeNumber,
-} from "@quorate/server/settings";
+import { HTTP, nodeTable, PEER, resolveSettings, ServerError } from "@quorate/server/settings";
 import { StorageError } from "@quorate/storage";
 
 import { type ClusterFlags, endpointsOf, tlsOf } from "../cluster/endpoints.ts";
@@ -74,13 +66,6 @@ export async function backup(file: string, flags: BackupFlags, terminal: Termina
   return EXIT.fine;
 }
 
-const bumpSetting: Setting<number> = {
-  description: "added to the revision of etcd",
-  // Revisions must stay below 2^53, also after thousands of restores.
-  ...wholeNumber("a whole number of revisions", 1, 1e12),
-  fallback: 0,
-};
-
 interface NewClusterFlags extends Pick<ClusterFlags, "cacert" | "cert" | "key"> {
   readonly force?: boolean;
 }
@@ -90,7 +75,7 @@ export interface RestoreFlags extends NewClusterFlags {
   readonly name?: string;
   readonly cluster?: string;
   readonly clusterToken?: string;
-  readonly bumpRevision?: string;
+  readonly reuseTokens?: boolean;
   readonly keyspace?: string;
 }
 
@@ -101,22 +86,22 @@ export interface RestoreFlags extends NewClusterFlags {
  */
 export async function restore(file: string, flags: RestoreFlags, terminal: Terminal): Promise<ExitStatus> {
   const { name: nameSetting, cluster, clusterToken } = nodeTable;
-  const table = { name: { ...nameSetting, fallback: "n1" }, cluster, clusterToken, bumpRevision: bumpSetting };
+  const table = { name: { ...nameSetting, fallback: "n1" }, cluster, clusterToken };
   const { values, given } = resolveSettings(table, { flags });
-  const { name, cluster: listed, bumpRevision } = values;
+  const { name, cluster: listed } = values;
   // A single member needs no address here, because it takes its address from its settings when it starts.
   const founders = listed.length > 0 ? listed : [{ name, host: "127.0.0.1", port: 0 }];
   if (!founders.some((founder) => founder.name === name)) {
     const allowed = `one of the members of --cluster: ${founders.map((each) => each.name).join(", ")}`;
     throw new ServerError({ code: "setting", source: "--name", value: name, allowed });
   }
-  const { dataDir, keyspace } = flags;
+  const { dataDir, keyspace, reuseTokens } = flags;
   const token = given("clusterToken") ? values.clusterToken : undefined;
   // `quorate etcd` keeps its data in the subdirectory `member`. If this command creates that subdirectory, it gives it
   // the same owner as the parent directory.
   const isNewMember = path.basename(dataDir) === "member" && !fs.existsSync(dataDir);
   const source = file === "-" ? standardInput() : file;
-  const options = { file: source, dataDir, name, founders, clusterToken: token, bumpRevision, keyspace };
+  const options = { file: source, dataDir, name, founders, clusterToken: token, reuseTokens, keyspace };
   const restored = await restoreMember({ ...options, progress: progressOn(terminal) }, (saved) =>
     checkRestore(saved, flags),
   );
@@ -136,7 +121,6 @@ export async function restore(file: string, flags: RestoreFlags, terminal: Termi
     ...restored.groups.map(described),
     ...(restored.omitted.length > 0 ? [`Not restored, so keep the backup: ${restored.omitted.join(", ")}.`] : []),
     ...(lacksChain(restored) ? [NEW_CHAIN] : restored.hints),
-    ...aboutRevisions(restored.hasRevision, bumpRevision, "restore every member again, into an empty directory,"),
     ...(restored.groups.some((group) => group.name === "ethereum") ? forChain : []),
     ...(restored.groups.map((group) => group.name).join() === "ethereum" ? [] : forCluster),
     ...aboutOwner(dataDir),
@@ -182,7 +166,6 @@ export interface RecoverFlags extends NewClusterFlags {
   readonly dryRun?: boolean;
   readonly valuesFrom?: readonly string[];
   readonly omitDamaged?: boolean;
-  readonly bumpRevision?: string;
 }
 
 /**
@@ -191,26 +174,19 @@ export interface RecoverFlags extends NewClusterFlags {
  */
 export async function recover(flags: RecoverFlags, terminal: Terminal): Promise<ExitStatus> {
   const { dataDir, as: wanted, address, dryRun = false, valuesFrom, omitDamaged } = flags;
-  const table = { name: nodeTable.name, bumpRevision: bumpSetting };
-  const { values } = resolveSettings(table, { flags: { ...flags, name: wanted } });
-  const { name, bumpRevision } = values;
+  const { name } = resolveSettings({ name: nodeTable.name }, { flags: { ...flags, name: wanted } }).values;
   const place = address === undefined ? undefined : parseAddress(address);
   if (address !== undefined && place === undefined) {
     const allowed = "HOST:PORT with the node's peer port";
     throw new ServerError({ code: "setting", source: "--address", value: address, allowed });
   }
   const kept = await recoverMember(
-    { dataDir, name, address: place, bumpRevision, valuesFrom, omitDamaged, progress: progressOn(terminal) },
+    { dataDir, name, address: place, valuesFrom, omitDamaged, progress: progressOn(terminal) },
     async (surviving) => {
-      const remedy = "run recover, before the node starts,";
       const lines =
         surviving === undefined
-          ? aboutInterruption(bumpRevision)
-          : [
-              ...describeRecovery(surviving),
-              ...surviving.services.flatMap(omissionsOf),
-              ...aboutRevisions(surviving.hasRevision, bumpRevision, remedy),
-            ];
+          ? ["An earlier recovery of this directory was interrupted. Its last steps will be repeated."]
+          : [...describeRecovery(surviving), ...surviving.services.flatMap(omissionsOf)];
       terminal.write(`${lines.join("\n")}\n`);
       if (surviving !== undefined) await checkRecovery(surviving, flags);
       return !dryRun;
@@ -299,26 +275,6 @@ function aboutOwner(dataDir: string): readonly string[] {
   if (process.getuid?.() !== 0 || fs.statSync(dataDir).uid !== 0) return [];
   return [
     `The data belongs to root. If the node runs as another user, such as quorate in quorate.service, first run: chown -R quorate: ${dataDir}`,
-  ];
-}
-
-function aboutInterruption(bumpRevision: number): readonly string[] {
-  const repeated = "An earlier recovery of this directory was interrupted. Its last steps will be repeated.";
-  const ignored =
-    "--bump-revision has no effect on these steps. If the interrupted command did not have it, run this command once more.";
-  return bumpRevision === 0 ? [repeated] : [repeated, ignored];
-}
-
-/**
- * Returns a message about `--bump-revision`. If the flag was given, the message describes its effect.
- * Otherwise it explains when the flag is needed.
- */
-function aboutRevisions(hasRevision: boolean, amount: number, remedy: string): readonly string[] {
-  if (!hasRevision) return [];
-  return [
-    amount > 0
-      ? `The revision of etcd is raised by ${amount}, and the history is compacted: clients that resume a watch get an error, and must read the keys again.`
-      : `The revision of etcd continues from this data. Clients that have seen later revisions (Kubernetes, watches, fencing tokens) miss changes without an error: restart them, or ${remedy} with --bump-revision 1000000000.`,
   ];
 }
 

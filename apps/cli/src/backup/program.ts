@@ -6,8 +6,7 @@ import { overHttp, withTls } from "../cluster/flags.ts";
 import type { ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 
-const ABOUT_BUMP = `Use --bump-revision if etcd clients keep running (Kubernetes, watches, fencing tokens), with a number
-greater than the number of lost writes. Without it, revisions are reused, and watches miss changes without an error.`;
+const ABOUT_CLIENTS = "Clients may keep running: their fencing tokens go on rising, and their watches are told.";
 
 const load = () => import("./commands.ts");
 
@@ -38,20 +37,20 @@ Examples:
       "--cluster-token <text>",
       "token for the new cluster; needed to restore a backup twice with the same members",
     )
+    .option("--reuse-tokens", "keep the backup's revisions, history and sessions, although fencing tokens may repeat")
     .option("--keyspace <name>", "for a backup of the former transactions service: the key space that becomes etcd's")
     .addHelpText(
       "after",
       `
-Run it for each member, with the same file, --cluster and --bump-revision, then start the members with quorate serve.
+Run it for each member, with the same file and flags but its own --name, then start the members with quorate serve.
 If <file> is -, the backup is read from standard input.
 It refuses while the old cluster is running; pass --force to create a separate cluster next to it.
 If the old members use TLS, pass --cacert, --cert and --key so that it can check them.
-${ABOUT_BUMP}
+${ABOUT_CLIENTS}
 
 Examples:
   quorate restore monday --data-dir /var/lib/quorate
   gunzip < monday.gz | quorate restore - --data-dir /var/lib/quorate
-  quorate restore monday --data-dir /var/lib/quorate --bump-revision 1000000000
   quorate restore monday --data-dir d1 --name n1 --cluster n1=10.0.0.1:7501,n2=10.0.0.2:7501`,
     )
     .action(async (file, flags) => onEnd(await (await load()).restore(file, flags, terminal)));
@@ -61,7 +60,8 @@ Examples:
       "after",
       `
 Every voter must be running, with its restored disk and with --rejoin.
-Writes between that disk's snapshot and the restore are lost, and revisions and fencing tokens may repeat.
+Writes between that disk's snapshot and the restore are lost.
+${ABOUT_CLIENTS}
 
 Examples:
   quorate resume --endpoints 10.0.0.1:7500`,
@@ -86,11 +86,10 @@ function addRecover(root: Command, terminal: Terminal, onEnd: (status: ExitStatu
 Only for a cluster that has lost a majority of its disks for good. The node must be stopped.
 It refuses while other members have a leader or newer entries.
 If they use TLS, pass --cacert, --cert and --key so that it can check them.
-${ABOUT_BUMP}
+${ABOUT_CLIENTS}
 
 Examples:
-  quorate recover --data-dir /var/lib/quorate --as n1
-  quorate recover --data-dir /var/lib/quorate --as n1 --bump-revision 1000000000`,
+  quorate recover --data-dir /var/lib/quorate --as n1`,
     )
     .action(async (flags) => onEnd(await (await load()).recover(flags, terminal)));
 }
@@ -98,6 +97,5 @@ Examples:
 function newCluster(command: Command): Command {
   return withTls(command)
     .option("--force", "continue even if members of the old cluster are running")
-    .requiredOption("--data-dir <dir>", "data directory of the member")
-    .option("--bump-revision <n>", "increase etcd's revision by n, and compact its history up to that revision");
+    .requiredOption("--data-dir <dir>", "data directory of the member");
 }

@@ -101,7 +101,7 @@ function members({ nodes, groups }: Survey, reports: Reports): Result {
   if (resumedMs < RESUMED_MS) {
     const problem = `the cluster has resumed from rolled-back disks ${duration(resumedMs)} ago. ${ROLLED_BACK}`;
     const remedy =
-      "restart the clients, and reset the highest token wherever you compare fencing tokens. The members keep their former data in the subdirectories set-aside-*";
+      "the members keep their former data in the subdirectories set-aside-*. If a member has logged that fencing tokens may repeat, restart the clients, and reset the highest token wherever you compare them";
     findings.push({ problem, remedy });
   }
   const even = groups.find(({ voters }) => voters.length > 0 && voters.length % 2 === 0)?.voters.length;

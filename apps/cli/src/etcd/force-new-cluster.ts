@@ -43,7 +43,7 @@ export async function forceNewCluster(
       `has no effect, since the previous start also had this flag, so the members are unchanged. Remove the flag. If a majority is lost again, delete ${marker} and restart`,
     );
   }
-  const options = { dataDir, name, address: undefined, bumpRevision: 0, progress: progressOn(terminal) };
+  const options = { dataDir, name, address: undefined, progress: progressOn(terminal) };
   const listed = readSavedCluster(dataDir)?.members ?? cluster;
   const kept = await recover(options, async (surviving) => {
     if (surviving === undefined) {
@@ -71,9 +71,7 @@ export async function forceNewCluster(
   });
   if (kept === undefined) return;
   recordFlag(dataDir, true);
-  log(
-    `has made ${name} the only member of a new cluster. Restart clients that may have seen later revisions: their watches would miss changes. Delete ${kept}, the old data, when the new cluster works`,
-  );
+  log(`has made ${name} the only member of a new cluster. Delete ${kept}, the old data, when the new cluster works`);
 }
 
 /** Records whether this start has the flag. The directory must exist. */

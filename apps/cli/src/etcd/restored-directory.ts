@@ -44,7 +44,8 @@ export async function convertRestored(
       fs.symlinkSync(path.resolve(logDir), wal, "junction");
     }
     const progress = progressOn(terminal);
-    await restore({ ...restored, dataDir: converted, clusterToken, bumpRevision: 0, progress });
+    // etcdutl has decided at which revision the store continues, and a move from etcd must keep it.
+    await restore({ ...restored, dataDir: converted, clusterToken, reuseTokens: true, progress });
     move(member, original);
     terminal.warn(`quorate: converted the snapshot that was restored in ${member}`);
   }

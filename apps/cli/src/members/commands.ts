@@ -25,7 +25,7 @@ interface Member {
 }
 
 /** What it means that a cluster resumes from disks that were rolled back. */
-export const ROLLED_BACK = "Acknowledged writes may be lost, and fencing tokens may repeat";
+export const ROLLED_BACK = "Acknowledged writes may be lost";
 
 const steppedDownSchema = v.object({ leaders: v.record(v.string(), v.string()) });
 const changedSchema = v.object({ members: v.array(v.object({ name: v.string(), peer: v.string() })) });
@@ -110,7 +110,7 @@ export async function resume(flags: ClusterFlags, terminal: Terminal): Promise<E
   const { resumeSource } = await ask(flags, "/members/resume", {}, v.object({ resumeSource: v.string() }));
   const lines = [
     `The cluster resumes from the disk of ${resumeSource}. The other members exit with status 75, and rejoin when they are started again.`,
-    `${ROLLED_BACK}: restart the clients.`,
+    `${ROLLED_BACK}.`,
   ];
   terminal.write(`${flags.json === true ? JSON.stringify({ resumeSource }) : lines.join("\n")}\n`);
   return EXIT.fine;

@@ -4,16 +4,11 @@
  */
 
 import type { GroupKind } from "@quorate/host";
-import { type ServiceMachine } from "@quorate/service";
 
 import { catalogue, load } from "../catalogue.ts";
 
-interface ServiceGroup extends GroupKind {
-  readonly machine: ServiceMachine;
-}
-
 /** Returns a lookup function that maps a group's id to its name and an empty state machine. */
-export async function groupKinds(dataDir?: string): Promise<(id: number) => ServiceGroup | undefined> {
+export async function groupKinds(dataDir?: string): Promise<(id: number) => GroupKind | undefined> {
   const services = catalogue.filter(({ engines }) => engines.length > 0);
   const modules = await Promise.all(services.map(load));
   return (id) => {

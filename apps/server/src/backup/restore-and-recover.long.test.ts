@@ -33,11 +33,11 @@ test("a restored and then recovered node keeps the access flags of the backup, a
   };
   const withoutTokens = () => settingsWith({ chubbyTokensFile: undefined });
 
-  await restore({ keyspace: "etcd", ...node, file, founders, clusterToken: undefined, bumpRevision: 0 });
+  await restore({ keyspace: "etcd", ...node, file, founders, clusterToken: undefined });
   assert.deepEqual(settingsWith({}), ["etcd", "chubby"]);
   assert.throws(withoutTokens, /--chubby-tokens-file is missing/);
 
-  await recover({ ...node, address: undefined, bumpRevision: 0 }, () => true);
+  await recover({ ...node, address: undefined }, () => true);
   assert.deepEqual(settingsWith({}), ["etcd", "chubby"]);
   assert.throws(withoutTokens, /--chubby-tokens-file is missing/);
 });
@@ -50,7 +50,7 @@ test("recover leaves a directory with only an Ethereum chain as it is", async (t
   ]);
   const before = fs.readdirSync(node.dataDir);
   await assert.rejects(
-    recover({ ...node, address: undefined, bumpRevision: 0 }, () => true),
+    recover({ ...node, address: undefined }, () => true),
     /only an Ethereum chain/,
   );
   assert.deepEqual(fs.readdirSync(node.dataDir), before);

@@ -1,6 +1,7 @@
 /**
  * Creates a new cluster from the data of an old one. `restore` takes the data from a backup, and `recover` takes it
- * from the disk of the last surviving member.
+ * from the disk of the last surviving member. Both mark the new cluster's origin, so that it keeps fencing tokens
+ * rising when it starts (replica-S35).
  */
 
 import { randomBytes } from "node:crypto";
@@ -8,7 +9,7 @@ import fs from "node:fs";
 import path from "node:path";
 
 import type { EngineName } from "@quorate/consensus";
-import { memberAddress, readOrigin, readSurvivor, type Survivor, writeMember } from "@quorate/host";
+import { fencedState, memberAddress, readOrigin, readSurvivor, type Survivor, writeMember } from "@quorate/host";
 import type { Member } from "@quorate/service";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 
@@ -26,7 +27,6 @@ import {
   type SourceCluster,
   type SavedGroup,
 } from "./backup.ts";
-import { bumpRevisions, hasRevisionIn } from "./bump-revision.ts";
 import {
   freshDirectory,
   isSwapping,
@@ -49,10 +49,10 @@ export interface RestoreOptions {
   /** The new cluster's token. Default: that of the backup's cluster. */
   readonly clusterToken: string | undefined;
   /**
-   * Amount to add to etcd's revision, whose history is then compacted. 0 leaves it unchanged.
-   * All founders must use the same amount.
+   * Whether the new cluster continues with the backup's own revisions, history and sessions, so that it hands out the
+   * fencing tokens of any later writes again. It must be the same for all founders. Default false.
    */
-  readonly bumpRevision: number;
+  readonly reuseTokens?: boolean | undefined;
   /** For a backup with key spaces, the one that becomes etcd's. */
   readonly keyspace?: string | undefined;
   readonly progress?: Progress;
@@ -65,8 +65,6 @@ export interface Restored {
   readonly groups: readonly SavedGroup[];
   /** The names of the backup's groups that the new cluster does not get. */
   readonly omitted: readonly string[];
-  /** Whether the data includes etcd, whose revision `bumpRevision` raises. */
-  readonly hasRevision: boolean;
   /** Sentences that tell the operator which settings the restored services need. */
   readonly hints: readonly string[];
 }
@@ -77,7 +75,7 @@ export interface Restored {
  * @throws ServerError if the backup is damaged or the directory is not empty; StorageError.
  */
 export async function restore(options: RestoreOptions, check?: Check): Promise<Restored> {
-  const { file, dataDir, name, founders, bumpRevision, keyspace, progress } = options;
+  const { file, dataDir, name, founders, reuseTokens = false, keyspace, progress } = options;
   const found = occupantsOf(dataDir);
   if (found.length > 0) {
     const member = path.join(dataDir, "member");
@@ -93,7 +91,7 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
   const fresh = freshDirectory(dataDir);
   const copy = receivedFile(dataDir);
   const source = typeof file === "string" ? file : { ...file, bytes: copying(file.bytes, copy) };
-  const { checked, hasRevision } = await planRestore({ ...options, file: source }, check).catch((error: unknown) => {
+  const checked = await planRestore({ ...options, file: source }, check).catch((error: unknown) => {
     fs.rmSync(copy, { force: true });
     fs.rmdirSync(fresh);
     if (isNew) fs.rmdirSync(dataDir);
@@ -104,20 +102,20 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
   const backup = await readBackup(typeof file === "string" ? file : copy);
   const saved = reporting(chosenGroups(backup.groups, keyspace), (bytes) => progress?.("written", bytes, total));
   const hints: string[] = [];
-  const groups = bumpRevisions(restoringOwnData(saved, fresh, hints), bumpRevision);
+  const groups = restoringOwnData(saved, fresh, hints);
   const { services, accessFlags } = checked.cluster;
   const id = keyspace === undefined ? checked.cluster.id : `${checked.cluster.id}/${keyspace}`;
   const clusterToken = options.clusterToken ?? checked.cluster.clusterToken;
   // Two backups can agree in index and term, so only the id tells their states apart. A restore replaces no cluster,
   // because it may only be a copy beside the original.
-  const origin = { state: bumpRevision === 0 ? id : `${id}+${bumpRevision}`, replaces: [] };
+  const origin = { state: reuseTokens ? id : fencedState(id), replaces: [] };
   await writeMember({ name, dataDir: fresh, founders: names, clusterToken, origin }, groups);
   fs.rmSync(copy, { force: true });
   saveKept(fresh, { accessFlags });
   const consensus = enginesOf(checked.groups);
   saveCluster(fresh, { clusterToken, founders: names, members: founders, services, consensus });
   swap(dataDir);
-  return { ...checked, hints, hasRevision };
+  return { ...checked, hints };
 }
 
 /** Passes a stream through unchanged, and writes a copy to `file`, which only its owner may read. */
@@ -139,15 +137,14 @@ async function* copying(bytes: AsyncIterable<Uint8Array>, file: string): AsyncGe
  * @throws ServerError
  */
 async function planRestore(options: RestoreOptions, check: Check | undefined) {
-  const { file, bumpRevision, keyspace } = options;
+  const { file, keyspace } = options;
   const saved = await checkBackup(file, options.progress);
   checkGroups(saved.groups, keyspace);
   const groups = saved.groups.flatMap((group) => chosenGroup(group, keyspace) ?? []);
   const omitted = saved.groups.filter((group) => chosenGroup(group, keyspace) === undefined).map(({ name }) => name);
-  const hasRevision = await hasRevisionIn(groups, bumpRevision);
   await check?.(saved);
   const cluster = { ...saved.cluster, services: chosenServices(saved.cluster.services, keyspace) };
-  return { checked: { cluster, groups, omitted }, hasRevision };
+  return { cluster, groups, omitted };
 }
 
 export interface RecoverOptions {
@@ -157,11 +154,6 @@ export interface RecoverOptions {
   readonly name: string;
   /** The node's peer address in the new cluster. If undefined, the address comes from its data or its settings. */
   readonly address: Pick<Member, "host" | "port"> | undefined;
-  /**
-   * Amount to add to etcd's revision, as in {@link restore}. If an interrupted recovery is resumed,
-   * the amount from its first attempt applies.
-   */
-  readonly bumpRevision: number;
   /** Data directories of other stopped members, which supply good copies of damaged values. */
   readonly valuesFrom?: readonly string[] | undefined;
   /** Whether to leave out the damaged values that no directory in `valuesFrom` can supply. */
@@ -187,8 +179,6 @@ export interface SurvivingData {
   readonly services: readonly SurvivingService[];
   /** True if no service has a log entry or a snapshot, as happens when a node's first start never reached a leader. */
   readonly isEmpty: boolean;
-  /** Whether the data includes etcd, whose revision `bumpRevision` raises. */
-  readonly hasRevision: boolean;
 }
 
 /**
@@ -202,7 +192,7 @@ export async function recover(
   options: RecoverOptions,
   confirm: (surviving?: SurvivingData) => boolean | Promise<boolean>,
 ): Promise<string | undefined> {
-  const { dataDir, name, address, bumpRevision, progress } = options;
+  const { dataDir, name, address, progress } = options;
   refuseIncompleteRestore(dataDir);
   if (isSwapping(dataDir)) return (await confirm()) ? swap(dataDir) : undefined;
   const kept = readKept(dataDir);
@@ -216,7 +206,7 @@ export async function recover(
   const replaces = clusterIdentity
     ? [clusterIdentity.id, ...clusterIdentity.origin.replaces]
     : (readOrigin(dataDir)?.replaces ?? []);
-  const origin = { state: randomBytes(6).toString("hex"), replaces };
+  const origin = { state: fencedState(randomBytes(6).toString("hex")), replaces };
   const services = survivor.groups.map(
     ({ id, name: service, engine, index, term, timeMs, lost, discarded, omitted }) => {
       return { id, name: service, engine, index, term, timeMs, lost, discarded, omitted };
@@ -227,7 +217,6 @@ export async function recover(
     if (services.length === 0 && left.length > 0) throw nothingToRecover(dataDir);
     // A recovery would leave a chain behind in the old data, which is deleted later.
     checkChainPlace(dataDir, [], false);
-    const hasRevision = await hasRevisionIn(services, bumpRevision);
     const survivingData = {
       formerName: survivor.name,
       clusterId: clusterIdentity?.id ?? "",
@@ -235,11 +224,9 @@ export async function recover(
       peers: others.filter(({ port }) => port > 0),
       services,
       isEmpty: survivor.groups.every(({ isEmpty }) => isEmpty),
-      hasRevision,
     };
     if (!(await confirm(survivingData))) return undefined;
-    const surviving = reporting(survivor.groups, (bytes) => progress?.("written", bytes));
-    const groups = bumpRevisions(surviving, bumpRevision);
+    const groups = reporting(survivor.groups, (bytes) => progress?.("written", bytes));
     const fresh = freshDirectory(dataDir);
     await writeMember({ name, dataDir: fresh, founders: [name], clusterToken, origin }, groups).catch(
       (error: unknown) => {

@@ -277,3 +277,18 @@ test("events are recorded for subscribed handles, but only once a master collect
   cell.open("b", 2, "/y");
   assert.deepEqual(names(), ["childAdded"]);
 });
+
+test("a fence raises the generations and the epoch, and ends all sessions as if their clients were lost", () => {
+  const tested = new TestCell("a");
+  const acquire = (session: string, handle: number): CellResult =>
+    tested.do({ type: "acquire", session, handle, sequence: 1, mode: "exclusive", isPatient: false });
+  tested.open("a", 1, "/delayed", { lockDelayMs: 5000 });
+  acquire("a", 1);
+  tested.cell.apply(tested.cell.fenceCommand(7000));
+  tested.lead();
+  const { epoch, sessions, files } = tested.cell;
+  assert.deepEqual([epoch, sessions.size, files.get("/delayed")?.lockDelayMs], [7001, 0, 5000]);
+  tested.do({ type: "begin", session: "b" });
+  tested.open("b", 1, "/free");
+  assert.deepEqual(acquire("b", 1), { type: "held", generation: 7004 });
+});

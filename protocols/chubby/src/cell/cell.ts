@@ -10,13 +10,14 @@
 
 import {
   type Applied,
+  fencedToken,
   RowSnapshotSink,
   RowSnapshotSource,
   type SnapshotSink,
   type SnapshotSource,
   type StateMachine,
 } from "@quorate/consensus";
-import { type Codec, crc32c, decode, decodes, MalformedInput, unreachable } from "@quorate/kernel";
+import { type Codec, crc32c, decode, decodes, encode, MalformedInput, unreachable } from "@quorate/kernel";
 
 import { isAllowed } from "./access.ts";
 import { type CellOp, commandCodec, type HandleOp, type OpenOp } from "./commands.ts";
@@ -62,11 +63,16 @@ export class Cell implements StateMachine<CellResult> {
     return decodes(commandCodec, command) ? 1 : undefined;
   }
 
+  fenceCommand(floor: number): Uint8Array {
+    return encode(commandCodec, { epoch: 0, op: { type: "fence", floor } });
+  }
+
   apply(command: Uint8Array, _at?: Applied): CellResult {
     this.revision++;
     try {
       const { epoch, op } = decode(commandCodec, command);
       if (op.type === "lead") return { type: "leading", epoch: ++this.epoch };
+      if (op.type === "fence") return this.fence(op.floor);
       if (!this.isCurrentMaster(epoch)) {
         return refused("staleEpoch", "another master has taken over");
       }
@@ -81,7 +87,20 @@ export class Cell implements StateMachine<CellResult> {
     return epoch === this.epoch;
   }
 
-  private execute(op: Exclude<CellOp, { type: "lead" }>): CellResult {
+  /**
+   * Continues above every generation and epoch that the former cell can have reached. A client would ignore a master
+   * with a lower epoch than it has seen.
+   *
+   * All sessions end as if their clients were lost, because their locks, handles and cached files may differ from what
+   * the older data says about them.
+   */
+  private fence(floor: number): CellResult {
+    this.revision = fencedToken(this.revision, floor);
+    this.epoch = fencedToken(this.epoch, floor);
+    return this.end([...this.sessions.keys()].toSorted(), true);
+  }
+
+  private execute(op: Exclude<CellOp, { type: "lead" | "fence" }>): CellResult {
     switch (op.type) {
       case "begin":
         return this.begin(op.session);

@@ -79,6 +79,8 @@ export interface OpenOp {
 export type CellOp =
   /** Makes a node the master, in a new epoch. */
   | { readonly type: "lead" }
+  /** The cell continues from older data. Raises its generations and its epoch, and ends all sessions (replica-S35). */
+  | { readonly type: "fence"; readonly floor: number }
   | { readonly type: "begin"; readonly session: string }
   /** Ends sessions. `isAbnormal` means that their clients were lost, so lock-delays apply to their locks. */
   | { readonly type: "end"; readonly sessions: readonly string[]; readonly isAbnormal: boolean }
@@ -131,5 +133,6 @@ export const commandCodec: Codec<Command> = struct<Command>({
     setSequencer: [11, { ...onHandle, sequencer: text }],
     elapse: [12, { path: text, generation: uint }],
     break: [13, { path: text }],
+    fence: [14, { floor: uint }],
   }),
 });

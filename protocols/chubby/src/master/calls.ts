@@ -32,7 +32,7 @@ export type Read =
   | { readonly type: "check"; readonly sequencer: string };
 
 /** Changes that clients ask for. */
-export type Change = Exclude<CellOp, { readonly type: "lead" | "elapse" }>;
+export type Change = Exclude<CellOp, { readonly type: "lead" | "fence" | "elapse" }>;
 
 export type Call = KeepAlive | Read | Change;
 

@@ -11,6 +11,7 @@
 
 import { fingerprint, type NodeId } from "@quorate/kernel";
 
+import type { Continuation } from "../replica/fence.ts";
 import { isSame } from "./same.ts";
 import type {
   AdmissionConfig,
@@ -24,6 +25,33 @@ import type {
 
 /** The origin of a cluster that begins empty and replaces none. */
 export const NO_ORIGIN: Origin = Object.freeze({ state: "", replaces: [], settings: "" });
+
+/** Ends the id of an initial state on which a cluster begins with a fence. */
+const FENCED = "-fenced";
+
+/**
+ * Marks the id of an initial state as that of older data, so that its cluster begins with a fence (replica-S35). The
+ * mark is part of the origin, so founders that disagree on it found nothing.
+ */
+export function fencedState(state: string): string {
+  return state + FENCED;
+}
+
+/**
+ * Returns what a group's replica needs for its fence, or undefined if it needs none.
+ * @param isResumed - Whether the cluster resumes from this disk. The other members need no fence then, because they
+ *   join only after it.
+ */
+export function continuationOf(
+  { id: clusterId, origin, disks, resumedMs }: ClusterIdentity,
+  isResumed: boolean,
+): Continuation | undefined {
+  if (resumedMs !== undefined) return isResumed ? { clusterId, sinceMs: resumedMs } : undefined;
+  if (!origin.state.endsWith(FENCED)) return undefined;
+  // Take the median, so that one founder's wrong clock does not decide.
+  const times = disks.map(({ sinceMs }) => sinceMs).toSorted((a, b) => a - b);
+  return { clusterId, sinceMs: times[times.length >> 1]! };
+}
 
 /** Merges views. Of two disks with the same name, the one with the higher round stays. */
 export function mergedView(...views: readonly (readonly FoundingDisk[])[]): readonly FoundingDisk[] {

@@ -5,6 +5,7 @@
 
 import { members } from "../membership/quorum.ts";
 import { generationOf, nameOf } from "./disk-ids.ts";
+import { continuationOf } from "./founding.ts";
 import { hasHadDisk, hasLeft, idsIn } from "./memberships.ts";
 import type { AdmissionConfig, PersistentState, Report, AdmissionStatus, Wait } from "./vocabulary.ts";
 
@@ -14,7 +15,9 @@ export function groupsToRun(state: PersistentState, hosted: readonly number[]): 
   return memberships.flatMap(({ group, initial, configuration, index, isAgreed }) => {
     if (!isAdmitted || !isAgreed || !hosted.includes(group) || !members(configuration).includes(diskId)) return [];
     const isResumed = cluster!.resumedMs !== undefined && index === 0 && initial.voters.join() === diskId;
-    return { group, initial: members(initial).includes(diskId) ? initial : undefined, isResumed };
+    const admitted = { group, initial: members(initial).includes(diskId) ? initial : undefined, isResumed };
+    const continuation = continuationOf(cluster!, isResumed);
+    return continuation === undefined ? admitted : { ...admitted, continuation };
   });
 }
 

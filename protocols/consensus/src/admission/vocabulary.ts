@@ -4,6 +4,7 @@ import type { NodeId, VocabularyOf } from "@quorate/kernel";
 
 import type { Configuration, Index, Term } from "../log/entry.ts";
 import type { DiskProgress, RunHistory } from "./disk-progress.ts";
+import type { Continuation } from "../replica/fence.ts";
 
 /** A member and its address. The address is in the host's own format, and is "" if the transport needs none. */
 export interface Contact {
@@ -343,6 +344,8 @@ export interface AdmittedGroup {
   readonly initial: Configuration | undefined;
   /** Whether the log must go on with `initial` even if it has records, because the cluster resumes from this disk. */
   readonly isResumed: boolean;
+  /** Set if the group continues from older data, so that its replica must begin with a fence (replica-S35). */
+  readonly continuation?: Continuation;
 }
 
 /** The process's only output, which it repeats whenever something in it changes. The host acts on it. */

@@ -1,7 +1,7 @@
 /**
  * A replicated state machine on top of any ordered log (Raft, Multi-Paxos or Zab). The log only orders entries. The
  * replica adds batching, forwarding to the leader, exactly-once execution, reads, checkpoints and snapshot transfer.
- * Its rules are replica-S1 to replica-S34 of PROTOCOL.md.
+ * Its rules are replica-S1 to replica-S35 of PROTOCOL.md.
  *
  * A command joins a batch in the `Outbox` (`enqueue`), and the batch goes to the leader (`sendBatches`), which proposes
  * it as one log entry (`propose`). Once the log has committed the entry (`output`), every replica executes it
@@ -37,6 +37,7 @@ import { type BatchId, type Item, itemOf, readBatch } from "./batch.ts";
 import { Compaction, VALUES_POLL_MS } from "./compaction.ts";
 import { checkedConfig, type ReplicaConfig } from "./config.ts";
 import { Execution } from "./execution.ts";
+import { type Continuation, type Fence, fenceOf } from "./fence.ts";
 import { ProposedBatches } from "./proposed-batches.ts";
 import { LeaderRequests, type Requester } from "./leader-requests.ts";
 import type {
@@ -99,6 +100,8 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   protected pending: { readonly origin: TransferId | undefined; readonly state: StateSink<R> } | undefined;
   /** During recovery, whether the snapshot that is being read lacks a piece. */
   private lacksPiece = false;
+  /** The batch that must precede all others, because the cluster continues from older data (replica-S35). */
+  private fence: Fence | undefined;
 
   constructor(log: OrderedLog<L>, machine: M & StateMachine<R>, config?: ReplicaConfig) {
     this.log = log;
@@ -150,6 +153,20 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     const { execution, config, log } = this;
     if (execution.queuedBytes <= 2 * config.queuedBytes || log.role === "leader") return false;
     return execution.stop !== undefined || execution.isBlocked;
+  }
+
+  /** The fence, as long as the state does not contain it. */
+  private get dueFence(): Fence | undefined {
+    const { fence } = this;
+    return fence && this.execution.lastOf(fence.client, fence.incarnation) === 0 ? fence : undefined;
+  }
+
+  /**
+   * Tells the replica that its cluster continues from older data. It then serves nobody until the machine has applied
+   * its `fenceCommand` (replica-S35). Call this before each start.
+   */
+  continueAs(continuation: Continuation): void {
+    this.fence = fenceOf(this.machine, continuation);
   }
 
   // Handlers.
@@ -313,7 +330,8 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
 
   onIdle(ctx: Ctx<L, R>): void {
     this.outbox.close(ctx.self);
-    if (this.isBooted) {
+    this.proposeFence(ctx);
+    if (this.isBooted && this.dueFence === undefined) {
       this.sendBatches(ctx);
       this.startReads(ctx);
     }
@@ -386,6 +404,11 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     }
   }
 
+  private proposeFence(ctx: Ctx<L, R>): void {
+    const fence = this.dueFence;
+    if (fence !== undefined && this.log.role === "leader") this.propose(ctx, fence, fence.data);
+  }
+
   private propose(ctx: Ctx<L, R>, batch: BatchId, data: Uint8Array): void {
     // Apply backpressure while the state machine has a large backlog. The leader drops the batch, and the node that
     // sent it will send it again (replica-S23).
@@ -413,6 +436,8 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   /** Passes a leader-only request to this node's log, which rejects it if this node does not lead. */
   private serve(ctx: Ctx<L, R>, request: LeaderRequest, requester: Requester): void {
     if (requester.type === "peer" && this.leaderRequests.isFull) return;
+    // A member that is added may not know of the fence, so the fence has to be in the log before that member is.
+    this.proposeFence(ctx);
     const id = ++this.requests;
     this.leaderRequests.wait(id, requester);
     this.askLog(ctx, id, request);

@@ -136,6 +136,15 @@ export interface StateMachine<Result> {
   versionOf?(command: Uint8Array): number | undefined;
 
   /**
+   * For a machine that hands out fencing tokens or has watchers. Returns the command with which a cluster begins if it
+   * continues from older data (replica-S35). That command must raise the machine's tokens to at least `floor`, which is
+   * below 10^15, and make every client that has seen the lost writes read the state again.
+   *
+   * The command must need only the first cluster version, because it precedes every other one in the new cluster.
+   */
+  fenceCommand?(floor: number): Uint8Array;
+
+  /**
    * Applies one command and returns its result. Never throws because of a command: an invalid command has an error as
    * its result, the same on every replica. May keep the command's bytes, but must not change them.
    */

@@ -61,8 +61,7 @@ export const REJOIN =
   "Start the node with --rejoin (the `rejoin` option), which sets old data aside and fetches the state from the other members, or remove it from the cluster and add a new node";
 
 /** Tells the operator what it means that a cluster has resumed from disks that were rolled back. */
-export const RESUMED =
-  "Writes between that disk's snapshot and the restore are lost, and revisions and fencing tokens may repeat: restart the clients";
+export const RESUMED = "Writes between that disk's snapshot and the restore are lost";
 
 /** Explains the quarantine of a disk whose log has diverged from its leader's. */
 export const DIVERGED =

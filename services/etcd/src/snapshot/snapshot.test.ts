@@ -178,7 +178,7 @@ test("the database of an etcd that was restored with a higher revision is read",
 test("the last row of a database has the raised revision, also if a key changes while it is written", () => {
   const store = new EtcdStore();
   run(store, put("a", "1"));
-  store.bumpRevision(1000);
+  store.apply(store.fenceCommand(store.revision + 1000));
   const hash = store.hashKv();
   const writer = store.database();
   run(store, put("b", "2"));

@@ -28,6 +28,7 @@ export const TAG = {
   as: 12,
   alarm: 13,
   autoCompact: 14,
+  fence: 15,
 } as const;
 
 const DATA_TAGS: ReadonlySet<number | undefined> = new Set([
@@ -81,6 +82,7 @@ const CODECS = new Map<number | undefined, Pick<Codec<unknown>, "read">>([
   [TAG.auth, authChangeCodec],
   [TAG.alarm, alarmChangeCodec],
   [TAG.autoCompact, uint],
+  [TAG.fence, uint],
 ]);
 
 /** Returns the cluster version that a command needs, or `undefined` if this build does not know the command. */
@@ -111,6 +113,11 @@ export function alarmCommand(change: AlarmChange): Uint8Array {
 /** Builds the command for an automatic compaction, which needs no user. */
 export function autoCompactCommand(revision: number): Uint8Array {
   return command(TAG.autoCompact, uint, revision);
+}
+
+/** Builds the first command of a cluster that continues from older data. */
+export function fenceCommand(floor: number): Uint8Array {
+  return command(TAG.fence, uint, floor);
 }
 
 /** Builds the command that revokes expired leases, each in its own revision. */

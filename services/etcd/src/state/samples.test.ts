@@ -22,7 +22,7 @@ testSamples("results of etcd", resultCodec);
 test("the commands have the tags with which they are stored in existing logs", () => {
   assert.equal(
     Object.entries(TAG).flat().join(" "),
-    "put 1 deleteRange 2 txn 3 compact 4 leaseGrant 5 leaseRevoke 6 leaseExpire 7 leaseKeepAlive 8 auth 11 as 12 alarm 13 autoCompact 14",
+    "put 1 deleteRange 2 txn 3 compact 4 leaseGrant 5 leaseRevoke 6 leaseExpire 7 leaseKeepAlive 8 auth 11 as 12 alarm 13 autoCompact 14 fence 15",
   );
 });
 

@@ -51,7 +51,7 @@ test("a raised revision is compacted, and a snapshot keeps it with all keys and 
   const store = busy();
   const revision = store.revision + 2 ** 40;
   const { keys, leases, live } = store.sizes();
-  store.bumpRevision(2 ** 40);
+  store.apply(store.fenceCommand(store.revision + 2 ** 40));
   const copy = restored(snapshotOf(store));
   assert.deepEqual([copy.revision, copy.compactRevision], [revision, revision]);
   const sizes = copy.sizes();

@@ -9,6 +9,7 @@
 import { type Codec, decode, MalformedInput, text, uint } from "@quorate/kernel";
 import {
   type Applied,
+  fencedToken,
   type Preview,
   RowSnapshotSink,
   RowSnapshotSource,
@@ -41,7 +42,7 @@ import { authChangeCodec } from "./auth/auth-changes.ts";
 import { type Accounts } from "./auth/auth-table.ts";
 import { refuseCommand, splitCaller } from "./auth/guard.ts";
 import { checkDeleteRange, checkLeaseTtl, checkPut, checkRange, checkTxn, isReadOnly } from "./check.ts";
-import { isAboutData, type LeaseExpiry, leaseExpiry, TAG, versionOf } from "./commands.ts";
+import { fenceCommand, isAboutData, type LeaseExpiry, leaseExpiry, TAG, versionOf } from "./commands.ts";
 import { Sweeper } from "./compaction.ts";
 import { failing, type Failure, FAILURES } from "./errors.ts";
 import { hashInSteps, type HashResult } from "./hash.ts";
@@ -106,6 +107,10 @@ export class EtcdStore implements StateMachine<EtcdResult> {
 
   versionOf(command: Uint8Array): number | undefined {
     return versionOf(command);
+  }
+
+  fenceCommand(floor: number): Uint8Array {
+    return fenceCommand(floor);
   }
 
   apply(command: Uint8Array, _at?: Applied): EtcdResult {
@@ -317,12 +322,6 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     this.replace(readDatabase(database, secret, disk));
   }
 
-  /** Raises the revision and compacts all history. Use it only on the state with which a new cluster begins. */
-  bumpRevision(amount: number): void {
-    this.keyspace.revision += amount;
-    this.compact(this.keyspace.revision);
-  }
-
   private replace(keyspace: Keyspace): void {
     for (const pin of this.keyspace.readers) pin.isLost = true;
     this.keyspace = keyspace;
@@ -372,6 +371,10 @@ export class EtcdStore implements StateMachine<EtcdResult> {
         return this.compact(readCompaction(command, 1, command.length).revision);
       case TAG.autoCompact:
         return this.compact(decode(uint, command.subarray(1)));
+      case TAG.fence:
+        // The compaction ends every watch that resumes from a revision of the former cluster.
+        keyspace.revision = fencedToken(keyspace.revision, decode(uint, command.subarray(1)));
+        return this.compact(keyspace.revision);
       case TAG.auth: {
         const refused = keyspace.auth.apply(decode(authChangeCodec, command.subarray(1)));
         return refused ?? { type: "auth", revision: keyspace.revision };

@@ -69,7 +69,9 @@ export type ServerCommand =
   /** Replaces the text of `/zookeeper/config`, provided that `version` is still the zxid of its last change. */
   | { readonly type: "reconfigure"; readonly config: string; readonly version: number }
   /** Replaces the text of `/zookeeper/config` unconditionally. */
-  | { readonly type: "configure"; readonly config: string };
+  | { readonly type: "configure"; readonly config: string }
+  /** The ensemble continues from older data. Raises the zxid, and ends all sessions (replica-S35). */
+  | { readonly type: "fence"; readonly floor: number };
 
 export const serverCommand: Codec<ServerCommand> = union<ServerCommand>({
   open: [0, { timeoutMs: uint, password: binary, server: text }],
@@ -81,6 +83,7 @@ export const serverCommand: Codec<ServerCommand> = union<ServerCommand>({
   reconfigure: [9, { config: text, version: uint }],
   start: [7, { server: text }],
   lead: [10, {}],
+  fence: [11, { floor: uint }],
   upgrade: [8, { session: sessionIdCodec, timeoutMs: uint, password: binary, server: text }],
   load: [6, { part: oneOf(["first", "next", "last"]), records: list(recordCodec) }],
 });

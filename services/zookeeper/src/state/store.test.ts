@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { OPEN_ACL, Permission } from "./acl.ts";
+import { encodeServerCommand } from "./commands.ts";
 import { Code } from "./errors.ts";
 import { Int } from "./node-table.ts";
 import { check, create, multi, remove, setAcl, setData, TestClient } from "./requests.fixture.ts";
@@ -255,4 +256,18 @@ test("of two reconfigurations that are based on the same version, only the first
   assert.deepEqual([first!.code, second!.code], [Code.ok, Code.badVersion]);
   assert.equal(client.store.configuration, `server.1=a:1:2\nversion=${first!.zxid.toString(16)}`);
   assert.equal(client.store.configurationVersion, first!.zxid);
+});
+
+test("a fence ends all sessions, and raises the zxid above that of any number of elections before it", () => {
+  const zxidAfter = (floor: number, elections: number): number => {
+    const client = new TestClient();
+    const { store } = client;
+    client.do(create("/owned", { flags: EPHEMERAL }));
+    store.apply(store.fenceCommand(floor), { index: 1, timeMs: 0 });
+    assert.deepEqual([store.sessions.size, client.stat("/owned")], [0, undefined]);
+    const lead = encodeServerCommand({ type: "lead" });
+    for (let term = 1; term <= elections; term++) store.apply(lead, { index: 1, timeMs: 0, term });
+    return store.zxid;
+  };
+  assert.deepEqual([zxidAfter(1000, 50), zxidAfter(2000, 0)], [2 ** 51 + 1001, 2 ** 51 + 2001]);
 });

@@ -7,6 +7,7 @@
 
 import {
   type Applied,
+  fencedToken,
   RowSnapshotSink,
   RowSnapshotSource,
   Slices,
@@ -25,6 +26,7 @@ import { JuteReader } from "../wire/reader.ts";
 import { OPEN_ACL, READ_ACL } from "./acl.ts";
 import {
   decodeServerCommand,
+  encodeServerCommand,
   isServerCommand,
   LOCAL_SESSION,
   LoggedRequest,
@@ -139,6 +141,10 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
       if (error instanceof MalformedInput) return undefined;
       throw error;
     }
+  }
+
+  fenceCommand(floor: number): Uint8Array {
+    return encodeServerCommand({ type: "fence", floor });
   }
 
   apply(command: Uint8Array, at: Applied): StoreResult {
@@ -286,9 +292,27 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
           : { zxid: this.zxid, code: Code.badVersion };
       case "configure":
         return this.configure(command.config, timeMs);
+      case "fence":
+        return this.fence(command.floor, timeMs);
       default:
         return unreachable(command);
     }
+  }
+
+  /**
+   * Continues above every zxid that the former ensemble can have reached. The floor counts from the last epoch, because
+   * elections would otherwise raise the zxid faster than the floor grows.
+   *
+   * All sessions end, because that is the only way to tell a client about a node that has gone back in time. A resumed
+   * session's watches would fire only for changes after the last zxid that its client has seen.
+   */
+  private fence(floor: number, timeMs: number): StoreResult {
+    this.zxid = fencedToken(this.zxid, LAST_EPOCH * EPOCH + floor);
+    // The order must not depend on whether a replica was restored from a snapshot.
+    for (const { id } of this.sessions.all().toSorted((a, b) => (a.id < b.id ? -1 : 1))) {
+      this.end(id, { zxid: ++this.zxid, timeMs });
+    }
+    return { zxid: this.zxid, code: Code.ok };
   }
 
   private open({ timeoutMs, password, server }: Extract<ServerCommand, { type: "open" }>, timeMs: number) {

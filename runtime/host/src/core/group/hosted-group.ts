@@ -147,7 +147,8 @@ export function hostGroup<Result>(
     transport: routing,
     routing,
     // Choose the first candidate by the group's id, so that the leaders of new groups are spread over the members.
-    beginWith: ({ initial, isResumed }) => {
+    beginWith: ({ initial, isResumed, continuation }) => {
+      if (continuation !== undefined) replica.continueAs(continuation);
       if (initial !== undefined) log.beginWith(initial, initial.voters[(id - 1) % initial.voters.length], isResumed);
     },
     turn: node.turn,

@@ -178,3 +178,10 @@ test("a snapshot contains users, roles and whether they are enforced", () => {
   assert.equal(refusal(other.apply(put("b"))), "user name is empty");
   assert.deepEqual(listed(other, { key: "x", rangeEnd: "" }), ["x=secret"]);
 });
+
+test("a fence needs no user, raises the revision, and compacts the history up to it", () => {
+  const store = guarded();
+  store.apply(store.fenceCommand(1e14));
+  assert.equal(as(store, "ann", put("b", "2")), "put");
+  assert.deepEqual([store.revision, store.compactRevision], [1e14 + 1, 1e14]);
+});

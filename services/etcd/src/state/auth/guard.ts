@@ -54,6 +54,7 @@ export function refuseCommand(access: Access, command: Uint8Array): Failure | un
     // These commands need no user, because only members propose them.
     case TAG.leaseExpire:
     case TAG.autoCompact:
+    case TAG.fence:
       return undefined;
     default:
       return FAILURES.emptyUser;

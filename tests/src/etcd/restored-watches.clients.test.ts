@@ -14,9 +14,6 @@ import { type Program } from "@quorate/testkit/programs";
 import { until, within } from "@quorate/testkit/wait";
 import { Etcd3 } from "etcd3";
 
-/** The amount by which the revision is bumped. It deliberately exceeds 32 bits. */
-const AMOUNT = 5_000_000_000;
-const BUMP = ["--bump-revision", String(AMOUNT)];
 const COMPACTED = /required revision has been compacted/;
 
 /** Runs a command that must succeed, and returns what it printed. */
@@ -26,7 +23,7 @@ async function operate(...args: readonly string[]): Promise<string> {
   return stdout;
 }
 
-function restore(cluster: Cluster, name: NodeName, file: string, more: readonly string[]) {
+function restore(cluster: Cluster, name: NodeName, file: string, more: readonly string[] = []) {
   const members = NAMES.map((each) => `${each}=${cluster.peer(each)}`).join(",");
   fs.rmSync(cluster.dataDir(name), { recursive: true });
   const place = ["--data-dir", cluster.dataDir(name), "--name", name, "--cluster", members];
@@ -52,13 +49,20 @@ async function assertCompacted(watch: Program): Promise<void> {
   assert.match(watch.stderr, COMPACTED);
 }
 
+/** Returns the store's revision, which must be above that of the lost write. */
+async function raisedRevision(etcdctl: Etcdctl): Promise<number> {
+  const { revision = 0 } = (await etcdctl.json("get", "key")).header;
+  assert.ok(revision > 3, `revision ${revision}`);
+  return revision;
+}
+
 async function assertKept(etcdctl: Etcdctl, revision: number): Promise<void> {
   const { header, kvs } = await etcdctl.json("get", "key");
   const found = kvs?.map((kv) => [atob(kv.value ?? ""), kv.mod_revision]);
   assert.deepEqual([header.revision, found], [revision, [["kept", 2]]]);
 }
 
-test("after a restore with --bump-revision, resumed watches get an error", (t) =>
+test("after a restore, resumed watches get an error", (t) =>
   withCluster({ services: "etcd" }, async (cluster) => {
     const first = new Etcdctl(cluster.etcd("n1"));
     await first.do(["put", "key", "kept"]);
@@ -70,29 +74,27 @@ test("after a restore with --bump-revision, resumed watches get an error", (t) =
       const watch = await watchLostWrite(t, first);
 
       await cluster.killAll();
-      for (const name of NAMES) {
-        const printed = await restore(cluster, name, file, BUMP);
-        assert.match(printed, /revision of etcd is raised by 5000000000/);
-      }
+      for (const name of NAMES) await restore(cluster, name, file);
       await cluster.start(...NAMES);
       await assertCompacted(watch);
       assert.match(String(await within("npm etcd3 reports an error", failed)), /Watcher canceled/);
     } finally {
       client.close();
     }
-    for (const name of NAMES) await assertKept(new Etcdctl(cluster.etcd(name)), 2 + AMOUNT);
+    const revision = await raisedRevision(first);
+    for (const name of NAMES) await assertKept(new Etcdctl(cluster.etcd(name)), revision);
 
     await first.do(["put", "key", "new"]);
     const hashes = new Set<string>();
     for (const name of NAMES) {
       const etcdctl = new Etcdctl(cluster.etcd(name));
-      assert.equal((await etcdctl.json("get", "key")).kvs?.[0]?.mod_revision, 3 + AMOUNT);
+      assert.equal((await etcdctl.json("get", "key")).kvs?.[0]?.mod_revision, revision + 1);
       hashes.add((await etcdctl.do(["endpoint", "hashkv"])).split(", ")[1]!);
     }
     assert.equal(hashes.size, 1);
   }));
 
-test("after a recovery with --bump-revision, a resumed watch gets an error", (t) =>
+test("after a recovery, a resumed watch gets an error", (t) =>
   withCluster({ services: "etcd" }, async (cluster) => {
     const etcdctl = new Etcdctl(...cluster.endpoints());
     await etcdctl.do(["put", "key", "kept"]);
@@ -102,29 +104,28 @@ test("after a recovery with --bump-revision, a resumed watch gets an error", (t)
     const watch = await watchLostWrite(t, etcdctl);
     await cluster.killAll();
 
-    const recover = ["recover", "--data-dir", cluster.dataDir("n1"), "--as", "n1"];
-    assert.match(await operate(...recover, "--dry-run"), /miss changes .* --bump-revision/);
-    await operate(...recover, ...BUMP);
+    await operate("recover", "--data-dir", cluster.dataDir("n1"), "--as", "n1");
     await cluster.start("n1");
     await assertCompacted(watch);
     const survivor = new Etcdctl(cluster.etcd("n1"));
-    await assertKept(survivor, 2 + AMOUNT);
+    const revision = await raisedRevision(survivor);
+    await assertKept(survivor, revision);
 
-    // A real etcd that is restored from this snapshot must continue from the bumped revision, although no key has been
+    // A real etcd that is restored from this snapshot must continue from the raised revision, although no key has been
     // written at that revision.
     const file = path.join(cluster.directory, "to-etcd");
     await survivor.do(["snapshot", "save", file]);
-    await withRealEtcd((endpoint) => assertKept(new Etcdctl(endpoint), 2 + AMOUNT), { snapshot: file });
+    await withRealEtcd((endpoint) => assertKept(new Etcdctl(endpoint), revision), { snapshot: file });
   }));
 
-test("a member that was restored without the --bump-revision of the others is refused", () =>
+test("a member that was restored with --reuse-tokens is refused by members that were not", () =>
   withCluster({ services: "etcd" }, async (cluster) => {
     const file = path.join(cluster.directory, "backup");
     await operate("backup", file, ...cluster.endpointsFor("backup"));
     await cluster.killAll();
     const token = ["--cluster-token", "second"];
-    for (const name of ["n1", "n2"] as const) await restore(cluster, name, file, [...token, ...BUMP]);
-    assert.match(await restore(cluster, "n3", file, token), /miss changes .* --bump-revision/);
+    for (const name of ["n1", "n2"] as const) await restore(cluster, name, file, token);
+    await restore(cluster, "n3", file, [...token, "--reuse-tokens"]);
     await cluster.start("n1", "n2");
     cluster.launch("n3");
     await until("n3 reports the refusal", () => {
@@ -132,25 +133,4 @@ test("a member that was restored without the --bump-revision of the others is re
         fs.readFileSync(path.join(cluster.directory, "n3.log"), "utf8"),
       );
     });
-  }));
-
-test("--bump-revision is rejected with a bad value, and for data without etcd", () =>
-  withCluster({ names: ["n1"], services: "chubby" }, async (cluster) => {
-    const file = path.join(cluster.directory, "backup");
-    await operate("backup", file, ...cluster.endpointsFor("backup"));
-    await cluster.killAll();
-    const fresh = path.join(cluster.directory, "fresh");
-    for (const command of [
-      ["restore", file, "--data-dir", fresh],
-      ["recover", "--data-dir", cluster.dataDir("n1"), "--as", "n1"],
-    ]) {
-      for (const value of ["0", "-1", "1.5", "1e9", "1000000000001", "1000"]) {
-        const { status, stderr } = await quorate(...command, `--bump-revision=${value}`);
-        assert.equal(status, value === "1000" ? 1 : 2, stderr);
-        const range = /--bump-revision .* from 1 to 1000000000000/;
-        assert.match(stderr, value === "1000" ? /the data contains no etcd/ : range);
-      }
-    }
-    assert.ok(!fs.existsSync(fresh));
-    assert.ok(!fs.readdirSync(cluster.dataDir("n1")).some((name) => name.includes("recover")));
   }));
