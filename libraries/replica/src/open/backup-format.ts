@@ -49,7 +49,7 @@ export async function* writeBackup(contents: Contents, pieces: Chunks): AsyncGen
  */
 export async function readBackup(
   backup: Chunks,
-  spool: Spool,
+  spool: Pick<Spool, "write">,
   signal: AbortSignal | undefined,
 ): Promise<Contents & { readonly checksum: number }> {
   const damaged = (what: string): Error => new QuorateError("refused", `the backup in \`restoreFrom\` ${what}`);

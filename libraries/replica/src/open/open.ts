@@ -17,7 +17,7 @@ import { parseAddress } from "@quorate/net/address";
 import { consoleLog } from "@quorate/net/log";
 
 import { Applier } from "./applier.ts";
-import { loadInitialState } from "./initial-state.ts";
+import { checkRestored, loadInitialState } from "./initial-state.ts";
 import { fatalReporter, started } from "./lifetime.ts";
 import type { Chunks, SomeMachine } from "./machine.ts";
 import { APPLIER_SETTINGS, RunningReplica } from "./running-replica.ts";
@@ -33,8 +33,9 @@ export interface OpenOptions<M extends SomeMachine> extends HostOptions {
    * backup's bytes, in chunks of any size. Give all founders the same backup, `protocol` and `machine.version`, or they
    * found nothing. The cluster serves no call before it has that state.
    *
-   * Only a member with an empty log calls the function, and its machine must be empty too. Leave the option out once
-   * each founder has served a read, because members that join or rejoin get their state from the others.
+   * A restore needs an empty log and an empty machine. A member with a log refuses to open, unless its cluster was
+   * founded on this very backup. Leave the option out once each founder has served a read, because members that join or
+   * rejoin get their state from the others.
    *
    * @example
    * const restoreFrom = () => createReadStream("seats.backup");
@@ -77,9 +78,6 @@ const OPTIONS: OptionNames<OpenOptions<SomeMachine>> = {
   checkpointBytes: true,
   onFatal: true,
 };
-
-const NOT_RESTORED =
-  "`restoreFrom` was not read, because this member has a log, and continues with that. Leave the option out, or move the data of all members away to restore a backup";
 
 /**
  * Starts one member of a replicated state machine, with Raft (Ongaro and Ousterhout 2014), Multi-Paxos or Zab. It
@@ -161,7 +159,9 @@ export async function open<M extends SomeMachine>(options: OpenOptions<M>): Prom
     await host.start().catch((error: unknown) => Promise.reject(replica.failure ?? (error as Error)));
     await applier.drained();
     if (replica.failure !== undefined) throw replica.failure;
-    if (restoreFrom !== undefined && !isLogEmpty) logger.warn(NOT_RESTORED);
+    if (restoreFrom !== undefined && !isLogEmpty) {
+      await checkRestored(restoreFrom, host.clusterIdentity?.origin.state ?? "", signal);
+    }
     if (stored === 0 || group.members.length > 0) return;
     if (isAlone) throw new QuorateError("refused", withoutLog(stored));
     logger.warn(`${withoutLog(stored)}. If its cluster is running, this member replaces the data by a snapshot`);

@@ -22,7 +22,7 @@ import { ChunkWriter, memorySpool } from "./spool.ts";
 
 const SILENT = { debug() {}, info() {}, warn() {}, error() {} };
 
-test("a backup passes through a file into a new cluster, whose restart does not read it again", async (t) => {
+test("a backup passes through a file into a new cluster, which restarts only with that backup or with none", async (t) => {
   const [old, fresh, file] = [new Members(t, "a"), new Members(t, "b"), path.join(temporaryDirectory(t), "backup")];
   const replica = await old.open("a");
   const line = "x".repeat(600_000);
@@ -32,11 +32,16 @@ test("a backup passes through a file into a new cluster, whose restart does not 
   const restored = await fresh.open("b", { restoreFrom });
   assert.deepEqual([await restored.execute("y"), restored.position], [2, 2]);
   await restored.close();
-  fs.truncateSync(file, 100);
-  const warnings: unknown[] = [];
-  await fresh.open("b", { restoreFrom, logger: { ...SILENT, warn: (text: unknown) => warnings.push(text) } });
+  const again = await fresh.open("b", { restoreFrom });
   assert.deepEqual(await fresh.lines("b"), [line, "y"]);
-  assert.match(warnings.join(), /`restoreFrom` was not read/);
+  await Promise.all([again.close(), replica.close()]);
+  const notFounded = { code: "refused", message: /has a log, and its cluster was not founded on the backup/ };
+  await assert.rejects(old.open("a", { restoreFrom }), notFounded);
+  await assert.rejects(fresh.open("b", { restoreFrom: () => backupOf(new StoredJournal(["other"])) }), notFounded);
+  fs.truncateSync(file, 100);
+  await assert.rejects(fresh.open("b", { restoreFrom }), { code: "refused", message: /cannot read the backup/ });
+  await fresh.open("b");
+  assert.deepEqual(await fresh.lines("b"), [line, "y"]);
 });
 
 test("open refuses a bad backup and a machine with data, and changes nothing", async (t) => {
