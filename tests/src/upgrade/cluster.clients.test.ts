@@ -72,6 +72,9 @@ testOnReleases("the services go on after a kill of all nodes, and from a backup"
     assert.match(needless.stderr, /has no key spaces/);
     await restoreAll(cluster, backup);
     await checkAll(["n1"]);
+    // Only this flag keeps etcd's history.
+    await restoreAll(cluster, backup, "--reuse-tokens");
+    await checkAll(["n1"]);
     assert.deepEqual(await restOfEtcd(cluster, revision), rest);
   }),
 );

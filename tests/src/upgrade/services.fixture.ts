@@ -75,13 +75,13 @@ export async function succeeds(release: Release, ...words: readonly string[]): P
 }
 
 /** Replaces all nodes of a cluster by current ones that have restored a backup. */
-export async function restoreAll(cluster: Cluster, backup: string): Promise<void> {
+export async function restoreAll(cluster: Cluster, backup: string, ...flags: readonly string[]): Promise<void> {
   await cluster.killAll();
   const members = cluster.names.map((name) => `${name}=${cluster.peer(name)}`).join();
   for (const name of cluster.names) {
     const dataDir = cluster.dataDir(name);
     fs.rmSync(dataDir, { recursive: true });
-    await succeeds(CURRENT, "restore", backup, "--name", name, "--cluster", members, "--data-dir", dataDir);
+    await succeeds(CURRENT, "restore", backup, "--name", name, "--cluster", members, "--data-dir", dataDir, ...flags);
   }
   cluster.program = CURRENT.command;
   await cluster.start(...cluster.names);

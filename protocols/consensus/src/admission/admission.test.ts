@@ -268,7 +268,12 @@ test("a new group begins when every voter has the same proposal, and a learner i
       node.hear(reportOf(id, { memberships: round }));
     }
   }
-  assert.deepEqual(node.status.groups[1], { group: 2, initial: configuration, isResumed: false });
+  assert.deepEqual(node.status.groups[1], {
+    group: 2,
+    initial: configuration,
+    isResumed: false,
+    continuation: undefined,
+  });
 });
 
 test("a disk that belongs to no cluster accepts nobody", () => {

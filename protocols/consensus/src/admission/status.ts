@@ -15,9 +15,8 @@ export function groupsToRun(state: PersistentState, hosted: readonly number[]): 
   return memberships.flatMap(({ group, initial, configuration, index, isAgreed }) => {
     if (!isAdmitted || !isAgreed || !hosted.includes(group) || !members(configuration).includes(diskId)) return [];
     const isResumed = cluster!.resumedMs !== undefined && index === 0 && initial.voters.join() === diskId;
-    const admitted = { group, initial: members(initial).includes(diskId) ? initial : undefined, isResumed };
     const continuation = continuationOf(cluster!, isResumed);
-    return continuation === undefined ? admitted : { ...admitted, continuation };
+    return { group, initial: members(initial).includes(diskId) ? initial : undefined, isResumed, continuation };
   });
 }
 

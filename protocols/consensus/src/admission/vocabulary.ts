@@ -345,7 +345,7 @@ export interface AdmittedGroup {
   /** Whether the log must go on with `initial` even if it has records, because the cluster resumes from this disk. */
   readonly isResumed: boolean;
   /** Set if the group continues from older data, so that its replica must begin with a fence (replica-S35). */
-  readonly continuation?: Continuation;
+  readonly continuation?: Continuation | undefined;
 }
 
 /** The process's only output, which it repeats whenever something in it changes. The host acts on it. */
