@@ -1,5 +1,6 @@
 /** Runs the shared test suites against Apache ZooKeeper. */
 
+import { testAcls } from "./suites/acls.fixture.ts";
 import { testKeys } from "./suites/keys.fixture.ts";
 import { testLiveMaps } from "./suites/live-maps.fixture.ts";
 import { testLocks } from "./suites/locks.fixture.ts";
@@ -10,6 +11,7 @@ import { testRecipes } from "./suites/recipes.fixture.ts";
 import { sharedZooKeeper, startZooKeeperEnsemble } from "./suites/servers.fixture.ts";
 
 const startZooKeeper = sharedZooKeeper();
+testAcls("ZooKeeper", startZooKeeper);
 testKeys("ZooKeeper", startZooKeeper);
 testLiveMaps("ZooKeeper", startZooKeeper);
 testLocks("ZooKeeper", startZooKeeper);

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { until } from "@quorate/testkit/wait";
 import { ClientConnection, multi, read } from "@quorate/zookeeper/client";
 
+import { testAcls } from "./suites/acls.fixture.ts";
 import { testKeys } from "./suites/keys.fixture.ts";
 import { testLiveMaps } from "./suites/live-maps.fixture.ts";
 import { testLocks } from "./suites/locks.fixture.ts";
@@ -11,6 +12,7 @@ import { testQueues } from "./suites/queues.fixture.ts";
 import { testRecipes } from "./suites/recipes.fixture.ts";
 import { startZooKeeperNode } from "./suites/servers.fixture.ts";
 
+testAcls("ZooKeeper on Quorate", startZooKeeperNode);
 testKeys("ZooKeeper on Quorate", startZooKeeperNode);
 testLiveMaps("ZooKeeper on Quorate", startZooKeeperNode);
 testLocks("ZooKeeper on Quorate", startZooKeeperNode);

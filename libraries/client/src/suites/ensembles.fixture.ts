@@ -48,7 +48,7 @@ export function testEnsemble(server: string, start: StartServer): void {
       await until(async () => (await other.locks({ prefix: "many/" })).length === 0);
     });
 
-    await t.test("the end of a lease spares keys that other leases have taken over", async () => {
+    await t.test("the end of a lease spares keys that other leases or plain writes have taken over", async () => {
       const q = client();
       const [first, same, foreign] = [
         await q.lease({ ttlMs: 10_000 }),
@@ -59,10 +59,11 @@ export function testEnsemble(server: string, start: StartServer): void {
       await same.put("taken/ab", "same");
       await foreign.put("taken/b", "foreign");
       await other.put("taken/a", "changed");
+      await first.put("taken/c", "first");
       await first.close();
-      await until(async () => (await other.get("taken/a")) === undefined);
+      await until(async () => (await other.get("taken/c")) === undefined);
       const values = (await other.list({ prefix: "taken/" })).map(({ value }) => value);
-      assert.deepEqual(values, ["same", "foreign"]);
+      assert.deepEqual(values, ["changed", "same", "foreign"]);
     });
 
     await t.test("a cancelled lock request leaves no znode behind in a session that stays open", async (t) => {

@@ -15,12 +15,11 @@ import {
   Code,
   create,
   EPHEMERAL,
+  getAcl,
   multi,
   type Operation,
   parentOf,
-  read,
   readFailure,
-  readStat,
   remove,
   SEQUENTIAL,
   setData,
@@ -31,8 +30,9 @@ import {
 import { Conflicts } from "../conflicts.ts";
 import { bytesOfValue } from "../keys.ts";
 import type { Commit, Committed, Condition, KeyChange } from "../backend.ts";
+import { copyOfAcl, directory, guardedIn, LAST_SEQUENCE, nextSequence } from "./directories.ts";
 import type { Caller } from "./session.ts";
-import { expectOk, isMissing, keyOf, pathOf, readNodes, readOne, refusal, type TreeNode } from "./tree.ts";
+import { expectOk, keyOf, pathOf, readNodes, readOne, refusal, type TreeNode } from "./tree.ts";
 
 /** The largest request that ZooKeeper servers accept by default. */
 const MAX_BYTES = 1_048_575;
@@ -48,21 +48,6 @@ export async function commit(session: Caller, changes: Commit, isEphemeral: bool
     if (result !== undefined) return result;
     await conflicts.wait();
   }
-}
-
-/** Creates a directory and those above it, if they are missing. */
-export async function makeDirectory(session: Caller, path: string): Promise<void> {
-  const { code } = await session.call(create(path, { data: null }), READ);
-  if (code === Code.ok || code === Code.nodeExists) return;
-  if (code !== Code.noNode) throw refusal(code);
-  await makeDirectory(session, parentOf(path)!);
-  await makeDirectory(session, path);
-}
-
-/** Returns the number that a directory will append to the name of its next sequential child. */
-export function nextSequence({ cversion, numChildren }: Stat): string {
-  // `cversion` counts creations and deletions in 32 bits, so it turns negative after 2^30 children.
-  return String((cversion + numChildren) >>> 1).padStart(10, "0");
 }
 
 class Attempt {
@@ -88,10 +73,7 @@ class Attempt {
     for (const condition of conditions) {
       if (!(await this.require(condition))) return { type: "conflict" };
     }
-    for (const [path, stat] of this.parents) {
-      const child = childOf(path, "quorate-");
-      this.operations.push(create(child, { flags: SEQUENTIAL }), remove(child + nextSequence(stat)));
-    }
+    for (const [path, stat] of this.parents) this.operations.push(...counterCheck(path, stat));
     for (const change of changes) await this.add(change, changes);
     const request = multi(...this.operations);
     if (request.record.length > MAX_BYTES) {
@@ -113,18 +95,28 @@ class Attempt {
     const path = pathOf(this.session, key);
     const parent = parentOf(path)!;
     // Read the parent before the node, so that we notice if the node is created after we have read it.
-    if (!this.parents.has(parent)) this.parents.set(parent, await this.directory(parent));
+    if (!this.parents.has(parent)) this.parents.set(parent, await this.counted(parent));
     const node = await readOne(this.session, path);
     if (node !== undefined) this.operations.push(check(path, node.stat.version));
     return (node?.data === undefined ? 0 : node.stat.mzxid) === revision;
   }
 
-  private async directory(path: string): Promise<Stat> {
-    for (;;) {
-      const [, found] = await this.session.callAll([sync(path), read("exists", path)], READ);
-      if (!isMissing(found)) return readStat(found.body);
-      await makeDirectory(this.session, path);
-    }
+  /**
+   * Returns the state of a directory whose counter still advances.
+   * @throws QuorateError `refused` if it does not, because the commit could then miss a conflict.
+   */
+  private async counted(path: string): Promise<Stat> {
+    const { session } = this;
+    const { stat } = await directory(session, path);
+    if (nextSequence(stat) !== LAST_SEQUENCE) return stat;
+    await session.call(multi(...counterCheck(path, stat)), READ);
+    const after = (await directory(session, path)).stat;
+    if (nextSequence(after) !== LAST_SEQUENCE) return after;
+    const remedy = "delete that directory, and write its keys again";
+    throw new QuorateError(
+      "refused",
+      `ZooKeeper's counter for ${path} is used up, and transactions need it: ${remedy}`,
+    );
   }
 
   private async add(change: KeyChange, all: readonly KeyChange[]): Promise<void> {
@@ -142,15 +134,19 @@ class Attempt {
     }
     const path = pathOf(this.session, change.key);
     const data = Buffer.from(bytesOfValue(change.value)).toString("latin1");
-    const node = await readOne(this.session, path);
-    if (node !== undefined && !this.isEphemeral) {
+    const { session } = this;
+    const above = parentOf(path)!;
+    // The `sync` is needed because a lease's session may just have written the node through another server.
+    const [, own, ofParent] = await session.callAll([sync(path), getAcl(path), getAcl(above)], READ);
+    const node = guardedIn(path, own);
+    if (node?.stat.ephemeralOwner === 0 && !this.isEphemeral) {
       this.operations.push(setData(path, data));
       return;
     }
-    // A node cannot be handed to another session, so an existing one is deleted and recreated.
+    // A node can neither change its session nor become persistent, so an existing one is deleted and recreated.
     if (node !== undefined) this.operations.push(remove(path));
-    else await this.directory(parentOf(path)!);
-    this.operations.push(create(path, { data, flags: this.isEphemeral ? EPHEMERAL : 0 }));
+    const acl = copyOfAcl(session, node ?? guardedIn(above, ofParent) ?? (await directory(session, above)));
+    this.operations.push(create(path, { data, acl, flags: this.isEphemeral ? EPHEMERAL : 0 }));
   }
 
   private delete({ path, stat }: TreeNode, getsChild: boolean): void {
@@ -159,4 +155,10 @@ class Attempt {
     // A node with children cannot be deleted. Clear its data instead, which turns it into a plain directory.
     this.operations.push(isParent ? setData(path, undefined) : remove(path));
   }
+}
+
+/** Returns the operations that fail if a child has been created in a directory since it had this state. */
+function counterCheck(path: string, stat: Stat): readonly Operation[] {
+  const child = childOf(path, "quorate-");
+  return [create(child, { flags: SEQUENTIAL }), remove(child + nextSequence(stat))];
 }

@@ -11,14 +11,20 @@ import { startZooKeeperNode } from "../suites/servers.fixture.ts";
 /** The part of the server's state that holds the counters of nodes. */
 interface Store {
   applyInSlices(): unknown;
-  readonly tree: { find(path: string): number; nodes: { setInt(row: number, column: number, value: number): void } };
+  readonly tree: {
+    find(path: string): number;
+    nodes: { setInt(row: number, column: number, value: number): void; remove(row: number): void };
+  };
 }
 
 /** The column of the server's table of nodes that counts the children that were ever created. */
 const CREATED = 2;
 
-/** Returns a client of a server whose `directory` has had `created` children. */
-async function withCreated(t: TestContext, created: number, directory = "/jobs") {
+/**
+ * Returns a client of a server whose `directory` has had `created` children.
+ * @param isStuck - Whether the counter stays there until the directory is deleted, as Apache's does at its maximum.
+ */
+async function withCreated(t: TestContext, created: number, directory = "/jobs", isStuck = false) {
   // The casts are safe because ZooKeeper's state machine is such a store.
   const prototype = Object.getPrototypeOf((await zookeeper.load()).machine!(0)) as Store;
   const apply = t.mock.method(prototype, "applyInSlices");
@@ -26,7 +32,16 @@ async function withCreated(t: TestContext, created: number, directory = "/jobs")
   await q.put("jobs/count", "0");
   await q.lock("jobs", () => {});
   const { tree } = apply.mock.calls.at(-1)!.this as Store;
-  tree.nodes.setInt(tree.find(directory), CREATED, created);
+  const row = tree.find(directory);
+  const setInt = tree.nodes.setInt.bind(tree.nodes);
+  setInt(row, CREATED, created);
+  if (isStuck) {
+    const stuck = t.mock.method(tree.nodes, "setInt", (at: number, column: number, value: number) =>
+      setInt(at, column, at === row && column === CREATED ? created : value),
+    );
+    const remove = tree.nodes.remove.bind(tree.nodes);
+    t.mock.method(tree.nodes, "remove", (at: number) => (at === row && stuck.mock.restore(), remove(at)));
+  }
   return q;
 }
 
@@ -50,6 +65,26 @@ test("a lock has one holder while its sequence numbers start again", async (t) =
     );
   });
   await q.lock("jobs", () => {}, { timeoutMs: 5000 });
+});
+
+test("a lock has one holder when its sequence numbers stay at their maximum", async (t) => {
+  const q = await withCreated(t, 2 ** 31 - 1, "/__quorate/locks/v1/jobs", true);
+  let [inside, most] = [0, 0];
+  const work = async (): Promise<void> => {
+    most = Math.max(most, ++inside);
+    const [entry] = await q.list({ prefix: "__quorate/locks/v1/jobs/" });
+    assert.doesNotMatch(entry!.key, /2147483647$/);
+    inside--;
+  };
+  await Promise.all(Array.from({ length: 20 }, (_, n) => q.lock("jobs", work, { value: String(n % 2) })));
+  assert.equal(most, 1);
+});
+
+test("a transaction is refused in a directory whose counter stays at its maximum", async (t) => {
+  const q = await withCreated(t, 2 ** 31 - 1, "/jobs", true);
+  const count = q.txn(async (tx) => tx.put("jobs/count", `${await tx.get("jobs/count")}0`));
+  await assert.rejects(count, { code: "refused", message: /counter for \/jobs is used up/ });
+  assert.equal(await q.get("jobs/count"), "0");
 });
 
 test("a connection serves more than 2^31 requests", async (t) => {

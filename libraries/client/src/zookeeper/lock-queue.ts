@@ -15,6 +15,7 @@ import {
   CONTAINER,
   create,
   EPHEMERAL,
+  getAcl,
   multi,
   type Operation,
   parentOf,
@@ -25,6 +26,7 @@ import {
   readNode,
   readStat,
   remove,
+  type Reply,
   SEQUENTIAL,
   setData,
   sync,
@@ -35,7 +37,7 @@ import { entriesPrefix, lockNameOf, queueKey } from "../lock-keys.ts";
 import { type LockStatus, Place, type QueueEntry, RELEASE_MS, statusOf, WATCH_AFTER_MS } from "../queue.ts";
 import type { LockRequest, OnFailure } from "../backend.ts";
 import { lostLock } from "../validity.ts";
-import { makeDirectory, nextSequence } from "./changes.ts";
+import { copyOfAcl, directory as ensureDirectory, guardedIn, LAST_SEQUENCE, nextSequence } from "./directories.ts";
 import { BACKGROUND, type Node, queueIn, QueueView, SEQUENCE } from "./queue-view.ts";
 import type { Caller, EnsembleSession } from "./session.ts";
 import type { SharedSession } from "./shared-session.ts";
@@ -75,6 +77,7 @@ export class OwnEntry {
       const queue = await this.create(onFailure);
       const own = queue?.find(({ path }) => path.startsWith(this.start));
       if (queue !== undefined && own === undefined) throw lostLock(this.request.name);
+      if (own?.path.endsWith(LAST_SEQUENCE) === true) await this.restartNumbers();
       const isHeld = own !== undefined && holdersIn(queue!).includes(own);
       if (own !== undefined && (isHeld || !this.request.ifFree)) return await this.placeOf(own.path, isHeld, onFailure);
     } catch (error) {
@@ -92,22 +95,29 @@ export class OwnEntry {
    */
   private async create(onFailure: OnFailure): Promise<readonly Node[] | undefined> {
     const { session, directory, start, request } = this;
-    const list = read("getChildren2", directory);
+    const above = parentOf(directory)!;
     const data = Buffer.from(request.value).toString("latin1");
-    for (let hasDirectory = true; ;) {
-      const operations: Operation[] = [create(start, { data, flags: EPHEMERAL | SEQUENTIAL })];
-      if (request.ifFree) {
-        const [, found] = await session.callAll([sync(directory), list], { ...READ, onFailure });
-        const own = { ...request, path: start };
-        if (!holdersIn([...queueIn(directory, found), own]).includes(own)) return undefined;
-        hasDirectory = !isMissing(found);
+    const acls = [getAcl(directory), getAcl(above)] as const;
+    const reads = request.ifFree ? ([sync(directory), read("getChildren2", directory), ...acls] as const) : acls;
+    for (;;) {
+      const replies: readonly Reply[] = await session.callAll(reads, { ...READ, onFailure });
+      const list = request.ifFree ? replies[1] : undefined;
+      const own = { ...request, path: start };
+      if (list !== undefined && !holdersIn([...queueIn(directory, list), own]).includes(own)) return undefined;
+      const queue = guardedIn(directory, replies.at(-2)!);
+      if (queue !== undefined && nextSequence(queue.stat) === LAST_SEQUENCE) await this.restartNumbers();
+      const parent = queue ?? guardedIn(above, replies.at(-1)!) ?? (await ensureDirectory(session, above));
+      const acl = copyOfAcl(session, parent);
+      const operations: Operation[] = [create(start, { data, acl, flags: EPHEMERAL | SEQUENTIAL })];
+      if (queue === undefined || (list !== undefined && isMissing(list))) {
+        operations.unshift(create(directory, { data: null, acl, flags: CONTAINER }));
+      } else if (list !== undefined && !request.isShared) {
         // This check fails if anybody has joined since the read, so a call that loses never stands in the way of the
         // next one. It needs the directory's `Stat`, which follows the children in the reply. A shared call does
         // without it, because other readers would keep making it fail. If it races with a writer, it leaves the queue
         // again at once.
-        if (hasDirectory && !request.isShared) operations.push(check(start + nextSequence(readStat(found.body))));
+        operations.push(check(start + nextSequence(readStat(list.body))));
       }
-      if (!hasDirectory) operations.unshift(create(directory, { data: null, flags: CONTAINER }));
       this.mayExist = true;
       const reply = await session.call(multi(...operations), { mayRepeat: false, onFailure });
       expectOk(reply);
@@ -115,10 +125,18 @@ export class OwnEntry {
       if (failure === undefined) return this.view.read(onFailure);
       this.mayExist = false;
       if (failure.code !== Code.noNode && failure.code !== Code.nodeExists) throw refusal(failure.code);
-      if (failure.code === Code.noNode && !hasDirectory) await makeDirectory(session, parentOf(directory)!);
-      // Either we have found the directory missing, or have tried to create one that exists.
-      hasDirectory = failure.code === Code.nodeExists;
     }
+  }
+
+  /**
+   * Gives up an entry that has or would get the last sequence number, because several can have it, and nobody could tell
+   * which came first. The numbers start again once the queue's earlier entries have left, and its directory is deleted.
+   * @throws QuorateError `unavailable`, so that the call tries again.
+   */
+  private async restartNumbers(): Promise<never> {
+    if (this.mayExist) await this.findAndDelete();
+    await this.session.call(remove(this.directory), READ);
+    throw new QuorateError("unavailable", `the lock ${this.request.name} has used up ZooKeeper's sequence numbers`);
   }
 
   private async placeOf(path: string, isHeld: boolean, onFailure: OnFailure): Promise<Place> {

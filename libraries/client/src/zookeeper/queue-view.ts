@@ -131,6 +131,6 @@ export function queueIn(directory: string, reply: Reply): readonly Node[] {
     const { permits, isShared } = readLabel(name);
     return { permits, isShared, path: childOf(directory, name), number: Number(number) };
   });
-  // Sequence numbers start again at 0 after 2^31, so compare them by their signed distance in 31 bits.
+  // On Quorate, sequence numbers start again at 0 after 2^31, so compare them by their signed distance in 31 bits.
   return nodes.toSorted((a, b) => (a.number - b.number) << 1);
 }

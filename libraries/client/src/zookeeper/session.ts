@@ -52,7 +52,7 @@ export interface CallOptions {
 }
 
 /** Sends operations. It is either an {@link EnsembleSession}, or its view for one call of the application. */
-export type Caller = Pick<EnsembleSession, "chroot" | "call" | "callAll"> & { readonly limit?: Limit };
+export type Caller = Pick<EnsembleSession, "chroot" | "user" | "call" | "callAll"> & { readonly limit?: Limit };
 
 interface Route {
   readonly connection: ClientConnection;
@@ -105,6 +105,10 @@ export class EnsembleSession {
     return this.options.chroot;
   }
 
+  get user(): string | undefined {
+    return this.options.user;
+  }
+
   get isClosed(): boolean {
     return this.closing.signal.aborted;
   }
@@ -115,6 +119,7 @@ export class EnsembleSession {
     return {
       limit,
       chroot: this.chroot,
+      user: this.user,
       call: (operation, options) => this.call(operation, { ...options, limit }),
       callAll: (operations, options) => this.callAll(operations, { ...options, limit }),
     };

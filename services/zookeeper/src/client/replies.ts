@@ -1,5 +1,6 @@
 /** Decodes the bodies of replies on the client side. */
 
+import type { Acl } from "../state/acl.ts";
 import { readSessionId } from "../state/session-id.ts";
 import type { JuteReader } from "../wire/reader.ts";
 import type { Stat } from "../state/node-table.ts";
@@ -29,6 +30,12 @@ export function readStat(body: JuteReader): Stat {
 /** Decodes the reply to `getData`. */
 export function readNode(body: JuteReader): NodeData {
   return { data: body.binary(), stat: readStat(body) };
+}
+
+/** Decodes the reply to `getAcl`. */
+export function readAclAndStat(body: JuteReader): { readonly acl: Acl; readonly stat: Stat } {
+  const acl = body.vector((item) => ({ permissions: item.int(), scheme: item.text(), id: item.text() }));
+  return { acl, stat: readStat(body) };
 }
 
 /** Decodes the children's names from the reply to `getChildren2`. */

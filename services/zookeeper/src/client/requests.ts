@@ -93,6 +93,10 @@ export function read(name: ReadName, path: string, isWatched: boolean = false): 
   });
 }
 
+export function getAcl(path: string): Operation {
+  return operation(Read.getAcl, (out) => out.text(path));
+}
+
 /**
  * Lists this session's ephemeral nodes whose paths begin with `prefix`. The reply has the same form as a list of
  * children.
