@@ -75,11 +75,11 @@ export class Connection {
   }
 
   /**
-   * Runs the statement `first`, and then one with a parameter, as one transaction. All messages go out in one write, so
+   * Runs the statements `first`, which select no rows, and then one with a parameter, as one transaction. All messages go out in one write, so
    * the server needs no further round trip to commit. `pg` has no call for that, because it ends each query with a Sync
    * message, which commits.
    */
-  async queryAfter(first: string, text: string, parameter: string, wait: Wait): Promise<string | undefined> {
+  async queryAfter(first: readonly string[], text: string, parameter: string, wait: Wait): Promise<string | undefined> {
     const config = { text, values: [parameter], rowMode: "array", types: AS_TEXT };
     const answer = new Promise<Result>((resolve, reject) => {
       const query = new this.driver.Query<[string | null]>(config, (error, result) =>
@@ -88,9 +88,11 @@ export class Connection {
       const submit = query.submit.bind(query);
       query.submit = (wire) => {
         wire.stream.cork();
-        wire.parse({ name: "", text: first, types: [] }, true);
-        wire.bind({}, true);
-        wire.execute({}, true);
+        for (const statement of first) {
+          wire.parse({ name: "", text: statement, types: [] }, true);
+          wire.bind({}, true);
+          wire.execute({}, true);
+        }
         submit(wire);
         wire.stream.uncork();
       };

@@ -73,6 +73,8 @@ const SET_TRANSACTION = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED";
  * `SET TRANSACTION` with a warning.
  */
 const SET_ISOLATION = "SET transaction_isolation = 'read committed'";
+/** This SQL comment tells Pgpool-II to send a statement to the primary. */
+const ON_PRIMARY = "/*NO LOAD BALANCE*/";
 /** How many queries are under way at once, besides an urgent one. Those that pause before a retry count too. */
 const MAX_QUERIES = 3;
 const SIZE: PoolSize = { connections: 2, slowMs: 250 };
@@ -94,7 +96,7 @@ const CANCELLED = "57014";
 export class Database {
   /**
    * Returns for how many milliseconds other statements may keep an urgent query waiting, or Infinity while nothing is
-   * at stake. Statements with a `parameter` ignore it.
+   * at stake.
    */
   maxUrgentWaitMs = (): number => Infinity;
   private readonly tables: Tables;
@@ -261,17 +263,18 @@ export class Database {
   private async send(pool: Pool, connection: Connection, query: Query, limitMs: number): Promise<string | undefined> {
     const { statements, options } = query;
     const { effect, onSend, parameter } = options;
-    let [begin, wait] = [SET_TRANSACTION, query.waitOf(effect !== "once")];
+    const first = [parameter === undefined ? SET_TRANSACTION : SET_ISOLATION];
+    let wait = query.waitOf(effect !== "once");
     if (limitMs < Infinity) {
       const cancelMs = Math.ceil(Math.min(limitMs, wait.timeoutMs));
-      begin += `; SET LOCAL statement_timeout = ${cancelMs}`;
+      // Before a statement with a parameter, `SET LOCAL` would write a warning into the server's log.
+      first.push(`${ON_PRIMARY} SELECT WHERE set_config('statement_timeout', '${cancelMs}', true) IS NULL`);
       wait = { ...wait, timeoutMs: Math.max(wait.timeoutMs, cancelMs + CANCEL_GRACE_MS) };
     }
     const run = (): Promise<string | undefined> => {
       onSend?.();
-      if (parameter === undefined) return connection.query(`${begin}; ${statements}`, wait);
-      // The SQL comment tells Pgpool-II to send the statement to the primary.
-      return connection.queryAfter(SET_ISOLATION, `/*NO LOAD BALANCE*/ ${statements}`, parameter, wait);
+      if (parameter === undefined) return connection.query([...first, statements].join("; "), wait);
+      return connection.queryAfter(first, `${ON_PRIMARY} ${statements}`, parameter, wait);
     };
     try {
       return await run().catch(async (error: unknown) => {

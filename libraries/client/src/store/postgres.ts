@@ -44,13 +44,10 @@ export class PostgresStore implements Store {
     request: RequestOf<Name>,
     options: StoreOptions,
   ): Promise<AnswerOf<Name>> {
-    const json = JSON.stringify(request);
-    // A notification with a waiter's id is its grant, and any role can send one. So those ids must stay out of the
-    // statement's text, which monitoring roles can read. The other requests stay in the text, because only such a
-    // statement can get a time limit. Their JSON needs no escaping, because everything that comes from the application
-    // is a number, a flag or hexadecimal.
-    const [argument, parameter] = name === "sync" ? ["$1", json] : [`'${json}'`, undefined];
-    const text = `SELECT ${SCHEMA}.call(${this.version}, ${this.useTimeline}, '${name}', ${argument})`;
+    // The request must stay out of the statement's text, which tracers record, the server logs after an error, and
+    // monitoring roles can read. It has the application's values, and the ids with which a lock's grant can be forged.
+    const parameter = JSON.stringify(request);
+    const text = `SELECT ${SCHEMA}.call(${this.version}, ${this.useTimeline}, '${name}', $1)`;
     for (;;) {
       const answer = await this.database.query(text, { ...options, effect: EFFECTS[name], parameter });
       // Without an answer, the function has done other work first, and has not executed the operation.
