@@ -10,7 +10,10 @@
 
 /** The part of a request that decides when its entry holds the lock. */
 export interface Mode {
-  /** The entry holds the lock while fewer than this many entries stand before it. It is 1, except for a semaphore. */
+  /**
+   * The entry holds the lock while fewer than this many entries stand before it. It is 1, except for a semaphore, whose
+   * entries also wait for every earlier entry with one permit. So a lock excludes a semaphore with the same name.
+   */
   readonly permits: number;
   /** Whether the entry waits only for entries that are not shared. */
   readonly isShared: boolean;
@@ -25,11 +28,13 @@ export const LOCKS: string = `${RESERVED}/locks/`;
  * `etcdctl lock`, so all entries that are not shared lie in one range.
  */
 export const SHARED = "shared-";
+/** The beginning of the name of a semaphore's entry. */
+export const PERMITS = "permits-";
 const LABEL = /^(?:lock|permits-(\d+)|(shared))-(delayed-)?/;
 
 /** Returns the beginning of an entry's name, which tells other clients how to treat the entry. */
 export function labelOf({ permits, isShared, lockDelayMs }: Mode & { readonly lockDelayMs: number }): string {
-  const mode = isShared ? SHARED : permits === 1 ? "lock-" : `permits-${permits}-`;
+  const mode = isShared ? SHARED : permits === 1 ? "lock-" : `${PERMITS}${permits}-`;
   return lockDelayMs > 0 ? `${mode}delayed-` : mode;
 }
 
@@ -44,11 +49,13 @@ export function readLabel(key: string): Mode & { readonly hasDelay: boolean } {
 /** Returns the entries that hold the lock. `queue` must begin with the oldest entry. */
 export function holdersIn<Entry extends Mode>(queue: Iterable<Entry>): Entry[] {
   const holders: Entry[] = [];
-  let [before, exclusiveBefore] = [0, 0];
+  let [before, exclusiveBefore, isBehindLock] = [0, 0, false];
   for (const entry of queue) {
-    if ((entry.isShared ? exclusiveBefore : before) < entry.permits) holders.push(entry);
+    const hasRoom = (entry.isShared ? exclusiveBefore : before) < entry.permits;
+    if (hasRoom && !(isBehindLock && entry.permits > 1)) holders.push(entry);
     before++;
     if (!entry.isShared) exclusiveBefore++;
+    isBehindLock ||= entry.permits === 1;
   }
   return holders;
 }

@@ -35,11 +35,11 @@ export function statementsIn(schema: string): Statements {
  * not serve, and make the commit durable. The function needs the parameter `client_version`, and a text variable called
  * `ignored`.
  */
-export function callChecks(schema: string): string {
+export function callChecks(schema: string, earlierVersions: number = 1): string {
   return `IF pg_is_in_recovery() THEN RAISE 'this server is a standby' USING ERRCODE = 'read_only_sql_transaction'; END IF;
       IF client_version > ${schema}.version() THEN
         RAISE 'the tables in ${schema} still have version %', ${schema}.version() USING ERRCODE = '${OUTDATED}';
-      ELSIF client_version < ${schema}.version() - 1 THEN
+      ELSIF client_version < ${schema}.version() - ${earlierVersions} THEN
         RAISE '${versionFault(schema, "%", "%")}', ${schema}.version(), client_version;
       END IF;
       -- These two settings must last until the commit, which those in the declaration of a function do not.

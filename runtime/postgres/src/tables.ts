@@ -21,6 +21,8 @@ export interface Tables {
    * `statements`.
    */
   readonly version: number;
+  /** How many earlier versions' releases these tables serve. It must match the part's `callChecks`. Default 1. */
+  readonly earlierVersions?: number;
   /**
    * The statements that bring an empty schema, or one of any earlier version, to this version. They must be safe to
    * repeat while the tables are in use, and lock no table that they do not change.
@@ -63,14 +65,14 @@ export function versionFault(schema: string, found: number | "%", own: number | 
  * instances that are still running.
  */
 export function firstUseStatement(tables: Tables): string {
-  const { schema, version } = tables;
+  const { schema, version, earlierVersions = 1 } = tables;
   return block(tables, [
     `IF ${versionIn(schema)} IN (${version}, ${version + 1}) THEN RETURN; END IF`,
     // If the upgrade cannot get its tables, the instances fail and retry, instead of each occupying a session in this
     // queue.
     "PERFORM set_config('lock_timeout', '2s', true)",
     ...lockMigrations(tables),
-    `IF former BETWEEN 1 AND ${version - 2} THEN RAISE '${versionFault(schema, "%", version)}', former; END IF`,
+    `IF former BETWEEN 1 AND ${version - earlierVersions - 1} THEN RAISE '${versionFault(schema, "%", version)}', former; END IF`,
     `IF former < ${version} THEN\n${upgrade(tables, 1)};\nEND IF`,
   ]);
 }

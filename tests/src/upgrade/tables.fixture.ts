@@ -57,7 +57,7 @@ function layoutOf(release: Release, part: Part, url: string): { version: number;
 }
 
 /**
- * Gives a part's tables a version that is two ahead of this build's, and checks that `use` and `quorate schema` are
+ * Gives a part's tables a version that is three ahead of this build's, and checks that `use` and `quorate schema` are
  * refused without changing anything.
  */
 export async function checkLaterVersion(
@@ -66,7 +66,7 @@ export async function checkLaterVersion(
   schema: string,
   use: () => Promise<unknown>,
 ): Promise<void> {
-  const later = layoutOf(CURRENT, part, url).version + 2;
+  const later = layoutOf(CURRENT, part, url).version + 3;
   await sql(`CREATE OR REPLACE FUNCTION ${schema}.version() RETURNS int LANGUAGE sql AS 'SELECT ${later}'`);
   const dump = () =>
     execFileSync(postgresProgram("pg_dump"), [url], { encoding: "utf8" }).replaceAll(/^\\(un)?restrict .*/gm, "");

@@ -33,8 +33,8 @@ interface Pending extends Write {
   readonly reject: (error: unknown) => void;
 }
 
-/** Servers accept 128 operations by default. A write has at most two, and a nested transaction needs room too. */
-const MAX_WRITES = 60;
+/** Servers accept 128 operations by default, and a nested transaction needs room too. */
+const MAX_OPERATIONS = 120;
 
 export class Batches {
   private readonly endpoints: Endpoints;
@@ -61,11 +61,13 @@ export class Batches {
     const { pending } = this;
     this.pending = [];
     const batches: Pending[][] = [];
+    const sizes: number[] = [];
     /** For each queue, the index of the batch after the last one with a write that joins that queue. */
     const nextFor = new Map<string | undefined, number>();
     for (const write of pending) {
       let index = nextFor.get(write.joins) ?? 0;
-      while (batches[index]?.length === MAX_WRITES) index++;
+      while ((sizes[index] ?? 0) + write.operations.length > MAX_OPERATIONS) index++;
+      sizes[index] = (sizes[index] ?? 0) + write.operations.length;
       (batches[index] ??= []).push(write);
       if (write.joins !== undefined) nextFor.set(write.joins, index + 1);
     }

@@ -14,7 +14,7 @@
 
 import { atMost, detached, hasCode, pause, QuorateError } from "@quorate/calls";
 import { type Binary, binaryOf, METHODS, prefixEnd } from "@quorate/etcd/wire";
-import { labelOf, SHARED } from "@quorate/kernel/lock-queue";
+import { labelOf, PERMITS, SHARED } from "@quorate/kernel/lock-queue";
 
 import { entriesPrefix } from "../lock-keys.ts";
 import { Place, RELEASE_MS, WATCH_AFTER_MS } from "../queue.ts";
@@ -26,7 +26,7 @@ import { EntryKeys } from "./entry-keys.ts";
 import { type LockLease, LockLeases } from "./lock-leases.ts";
 import { QueueWatches } from "./lock-watches.ts";
 import { isLeaseGone } from "./session.ts";
-import { binaryKey, type Operation } from "./txn.ts";
+import { binaryKey, type Operation, type Result } from "./txn.ts";
 
 /** Interval between two searches for entries that no call owns. */
 const SWEEP_MS = 2000;
@@ -56,10 +56,7 @@ export class EtcdLocks {
     try {
       const operations = joinOperations(request, queue, key, lease.session.id);
       const { revision, results } = await this.batches.write({ operations, joins: queue, onFailure });
-      // The count includes the entry itself, unless it is shared.
-      const isHeld = request.ifFree
-        ? results[0]!.succeeded
-        : results[1]!.count + Number(request.isShared) <= request.permits;
+      const isHeld = holdsAtOnce(request, results);
       if (isHeld || !request.ifFree) return this.placeOf(lease, queue, key, revision, isHeld);
     } catch (error) {
       if (error instanceof QuorateError && error.outcome === "unknown") {
@@ -169,5 +166,19 @@ function joinOperations(request: LockRequest, queue: Binary, key: Binary, lease:
   const put = { type: "put", key, value: Buffer.from(request.value), lease } as const;
   const rivals = { key: queue, rangeEnd: request.isShared ? queue + SHARED : prefixEnd(queue) };
   if (request.ifFree) return [{ type: "txn", compare: [{ ...rivals, is: "at", revision: 0 }], success: [put] }];
-  return [put, { type: "count", ...rivals }];
+  const count = { type: "count", ...rivals } as const;
+  if (request.permits === 1) return [put, count];
+  return [put, count, { type: "count", key: queue + PERMITS, rangeEnd: prefixEnd(queue + PERMITS) }];
+}
+
+/** Reads the results of {@link joinOperations}. */
+function holdsAtOnce(
+  { ifFree, isShared, permits }: LockRequest,
+  [first, rivals, ofSemaphore]: readonly Result[],
+): boolean {
+  if (ifFree) return first!.succeeded;
+  // A semaphore's entry also waits for the entries of a lock with its name.
+  if (ofSemaphore !== undefined && ofSemaphore.count < rivals!.count) return false;
+  // The count includes the entry itself, unless it is shared.
+  return rivals!.count + Number(isShared) <= permits;
 }

@@ -8,6 +8,8 @@ import { callChecks, FUNCTION_SETTINGS, statementsIn, type Tables } from "@quora
 import { BROKEN_HINT, KEYS_HINT } from "./store.ts";
 
 export const SCHEMA = "quorate_client";
+/** The functions still take every request of versions 1 and 2, so both can be upgraded in a rolling deployment. */
+const EARLIER_VERSIONS = 2;
 /** The first half of our advisory locks' keys. Its bytes spell "QUOR". */
 const ADVISORY = 0x51554f52;
 /** A page ends after this many rows, or with the row that reaches this many bytes. */
@@ -208,7 +210,8 @@ const LOCKS = [
     BEGIN
       SELECT name, token, permits, is_shared INTO own FROM leases WHERE id = wanted AND ttl > '0' AND expires > clock_timestamp() FOR KEY SHARE;
       RETURN FOUND AND NOT EXISTS (
-        SELECT FROM leases WHERE name = own.name AND token < own.token AND NOT (is_shared AND own.is_shared) OFFSET own.permits - 1);
+        SELECT FROM leases WHERE name = own.name AND token < own.token AND NOT (is_shared AND own.is_shared) OFFSET own.permits - 1)
+        AND (own.permits = 1 OR NOT EXISTS (SELECT FROM leases WHERE name = own.name AND token < own.token AND permits = 1));
     END`,
   ),
   define(
@@ -238,6 +241,8 @@ const LOCKS = [
       left_ids uuid[] := '{}'; new_tokens bigint[] := '{}'; holders uuid[] := '{}'; ahead int := 0; due timestamptz;
       -- passed counts the entries before the current one, and rivals those of them for which it has to wait.
       removed int := 0; passed int := 0; passed_exclusive int := 0; rivals int; most_permits bigint;
+      -- An entry with one permit is a lock's, and keeps all later entries of a semaphore waiting.
+      passed_lock boolean := false; removed_lock boolean := cancels <> '[]'; left_permits bigint;
     BEGIN
       PERFORM pg_advisory_xact_lock(${ADVISORY}, latch(request->>'name'));
       FOR i IN 0 .. jsonb_array_length(cancels) - 1 LOOP
@@ -249,7 +254,8 @@ const LOCKS = [
       FOR i IN 0 .. jsonb_array_length(leaves) - 1 LOOP
         entry_id := leaves->>i;
         DELETE FROM leases WHERE id = (SELECT id FROM leases WHERE id = entry_id FOR UPDATE SKIP LOCKED)
-          RETURNING ttl > '0', ttl + delay INTO was_valid, lasts;
+          RETURNING ttl > '0', ttl + delay, permits INTO was_valid, lasts, left_permits;
+        removed_lock := removed_lock OR coalesce(left_permits, 1) = 1;
         -- If a crash undoes a release, the entry stays until it expires. That must not take long.
         flush := flush OR NOT FOUND OR lasts > '1 minute';
         IF NOT FOUND THEN
@@ -282,11 +288,12 @@ const LOCKS = [
       FOR entry IN SELECT id, token, permits, is_shared, ttl, expires, delay FROM leases WHERE name = wanted ORDER BY token LOOP
         IF entry.expires + entry.delay <= clock_timestamp() AND reap(entry.id) THEN
           removed := removed + 1;
+          removed_lock := removed_lock OR entry.permits = 1;
           CONTINUE;
         END IF;
         due := least(due, entry.expires + entry.delay);
         rivals := CASE WHEN entry.is_shared THEN passed_exclusive ELSE passed END;
-        IF rivals >= entry.permits THEN
+        IF rivals >= entry.permits OR (passed_lock AND entry.permits > 1) THEN
           -- The first waiter behind a pinned entry has to poll, because nobody announces the end of that transaction.
           -- This hint does not name it, because any role can listen, and could then forge the notification that grants it the lock.
           IF removed > 0 AND most_permits IS NULL AND due <= clock_timestamp() THEN PERFORM pg_notify('${SCHEMA}', '${BROKEN_HINT}'); END IF;
@@ -309,12 +316,13 @@ const LOCKS = [
           END IF;
           -- Notify the entries that hold the lock only because of this call. That is their grant, and it is sent only after the commit.
           -- The caller learns of its own from the answer.
-          IF rivals + removed >= entry.permits AND entry.token IS DISTINCT FROM waiter THEN
+          IF (rivals + removed >= entry.permits OR (removed_lock AND entry.permits > 1)) AND entry.token IS DISTINCT FROM waiter THEN
             PERFORM pg_notify('${SCHEMA}', entry.id::text);
             flush := true;
           END IF;
         END IF;
         passed := passed + 1;
+        passed_lock := passed_lock OR entry.permits = 1;
         IF NOT entry.is_shared THEN passed_exclusive := passed_exclusive + 1; END IF;
       END LOOP;
       RETURN json_build_object('left', left_ids, 'tokens', new_tokens, 'holders', holders, 'ahead', ahead, 'flush', flush,
@@ -428,7 +436,7 @@ const ENTRY_POINTS = [
   ${SETTINGS} SET lock_timeout = '2s'`,
     `DECLARE current_timeline text; last_failover timestamptz; ignored text;
     BEGIN
-      ${callChecks(SCHEMA)}
+      ${callChecks(SCHEMA, EARLIER_VERSIONS)}
       IF use_timeline THEN current_timeline := timeline(); END IF;
       SELECT failed_over INTO last_failover FROM server WHERE started = pg_postmaster_start_time() AND xmin = written_by;
       IF NOT FOUND THEN
@@ -465,6 +473,7 @@ const ENTRY_POINTS = [
 export const CLIENT_TABLES: Tables = {
   part: "client",
   schema: SCHEMA,
-  version: 2,
+  version: 3,
+  earlierVersions: EARLIER_VERSIONS,
   statements: [...TABLES, ...KEYS, ...LOCKS, ...ENTRY_POINTS],
 };

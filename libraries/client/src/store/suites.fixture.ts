@@ -85,15 +85,6 @@ const CASES: Readonly<Record<string, (server: Server) => Promise<void>>> = {
     await assert.rejects(q.watch("a", { after: (await q.put("a", "1")) + 1 }), { code: "compacted" });
   },
 
-  async "a key that is written again no longer belongs to its lease"({ client }) {
-    const q = client();
-    const lease = await q.lease();
-    await lease.put("a", "leased");
-    await q.put("a", "kept");
-    await lease.close();
-    assert.equal(await q.get("a"), "kept");
-  },
-
   async "the second holder of a shared lock can write under it"({ client }) {
     const [q, options] = [client(), { shared: true }];
     await q.lock("report", () => client().lock("report", (second) => second.put("a", "1"), options), options);
@@ -102,11 +93,13 @@ const CASES: Readonly<Record<string, (server: Server) => Promise<void>>> = {
 
   async "a caller with more permits passes those that wait for fewer"({ client }) {
     const q = client();
-    const { waiter } = await q.lock("mixed", async () => {
-      const waiter = q.lock("mixed", () => {});
-      await q.semaphore("mixed", 3, (permit) => permit.put("passed", "yes"), { timeoutMs: 20_000 });
-      return { waiter };
-    });
+    const { waiter } = await q.semaphore("mixed", 2, () =>
+      q.semaphore("mixed", 2, async () => {
+        const waiter = q.semaphore("mixed", 2, () => {});
+        await q.semaphore("mixed", 4, (permit) => permit.put("passed", "yes"), { timeoutMs: 20_000 });
+        return { waiter };
+      }),
+    );
     await waiter;
   },
 

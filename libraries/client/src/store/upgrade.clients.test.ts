@@ -35,7 +35,7 @@ const NEXT: Tables = {
     statementsIn(SCHEMA).index("leases_by_age", "leases (since)"),
   ],
 };
-const AFTER_NEXT: Tables = { ...NEXT, version: NEXT.version + 1 };
+const MUCH_LATER: Tables = { ...NEXT, version: NEXT.version + NEXT.earlierVersions! };
 
 function migration(tables: Tables, role?: string): string {
   return partStatements([tables], "client", "postgres://db", role).join(";");
@@ -109,14 +109,14 @@ test("a role that does not own the tables is told to migrate, and every writer k
   assert.equal(await sql(`SELECT has_table_privilege('reader', '${SCHEMA}.callers', 'SELECT')`), false);
 });
 
-test("only a migration skips a version, and a release that is two versions behind is refused", async (t) => {
+test("only a migration skips a version, and a release that is too far behind is refused", async (t) => {
   const { address, client, sql } = await start(t);
-  const [old, newest] = [client(), release(t, address, AFTER_NEXT)];
+  const [old, newest] = [client(), release(t, address, MUCH_LATER)];
   await old.put("a", "1");
   const refused = { code: "refused", outcome: "never", message: /only neighbouring versions work together/ };
   await assert.rejects(newest.put("a", "2"), refused);
   assert.equal(await old.get("a"), "1");
-  await sql(migration(AFTER_NEXT));
+  await sql(migration(MUCH_LATER));
   assert.equal(await newest.get("a"), "1");
   await assert.rejects(old.put("a", "2"), refused);
   await assert.rejects(sql(migration(CLIENT_TABLES)), refused.message);

@@ -23,6 +23,17 @@ const CASES: Readonly<Record<string, (server: Server) => Promise<void>>> = {
     assert.deepEqual(keys, ["workers/ada", "workers/last"]);
   },
 
+  async "a key that is written again no longer belongs to its lease"({ client }) {
+    const q = client();
+    const lease = await q.lease();
+    for (const key of ["again/put", "again/txn", "again/leased"]) await lease.put(key, "leased");
+    await q.put("again/put", "kept");
+    await q.txn(async (tx) => tx.put("again/txn", `${await tx.get("again/txn")}, then kept`));
+    await lease.close();
+    await until(async () => (await q.get("again/leased")) === undefined);
+    assert.deepEqual([await q.get("again/put"), await q.get("again/txn")], ["kept", "leased, then kept"]);
+  },
+
   async "locks whose names begin alike are independent"({ client }) {
     const q = client();
     const tryAll = async ([name, ...rest]: readonly string[]): Promise<void> => {
@@ -79,6 +90,28 @@ const CASES: Readonly<Record<string, (server: Server) => Promise<void>>> = {
     }
     for (const end of ends) end();
     await Promise.all(calls);
+  },
+
+  async "a lock excludes a semaphore with its name, and the other way round"({ client }) {
+    const [q, other] = [client(), client()];
+    for (const shared of [false, true]) {
+      const order: string[] = [];
+      const waiting = (count: number) => until(async () => (await q.locks("both"))[0]?.waiting === count);
+      const permit = async ({ put }: Lock): Promise<void> => {
+        order.push("permit");
+        await put("both", "written");
+        await until("both permits are in use", () => order.length === 3);
+        assert.equal((await q.tryLock("both", () => {}, { shared })).isAcquired, false);
+      };
+      const locked = async (): Promise<Promise<void>[]> => {
+        const calls = [q, other].map((each) => each.semaphore("both", 5, permit));
+        await waiting(2);
+        order.push("lock");
+        return calls;
+      };
+      await Promise.all(await q.lock("both", locked, { shared }));
+      assert.deepEqual(order, ["lock", "permit", "permit"]);
+    }
   },
 
   async "a tryLock that loses never joins the queue, so one of several always wins"({ client }) {
