@@ -89,3 +89,21 @@ test("a mistake in a database's address is reported without its password", () =>
   assert.throws(() => connect("postgres://db?use_timeline=no"), /true or false/);
   assert.throws(() => connect("postgres://db?sslmode=disable", { tls: {} }), /either the tls option or sslmode/);
 });
+
+test("an address from a variable that is not set does not fall back to QUORATE_ENDPOINTS", async (t) => {
+  t.after(() => void delete process.env["QUORATE_ENDPOINTS"]);
+  process.env["QUORATE_ENDPOINTS"] = "memory://from-the-environment";
+  const unset = process.env["NO_SUCH_DATABASE_URL"];
+  assert.throws(() => connect(unset), /TypeError: the address is undefined: check the variable/);
+  assert.throws(() => connect(unset, { timeoutMs: 5000 }), /the address is undefined/);
+  await using q = connect({ timeoutMs: 5000 });
+  assert.equal((await q.members())[0]?.name, "from-the-environment");
+});
+
+test("a schema in PostgreSQL's address is refused, because the client would ignore it", () => {
+  const connectionString = "postgres://db/shop?sslmode=disable&schema=staging";
+  for (const address of [connectionString, { options: { connectionString }, totalCount: 0 }]) {
+    assert.throws(() => connect(address), /schema=staging.*a database of its own/);
+  }
+  assert.equal(readAddresses("postgres://db/shop?schema=public").protocol, "postgres");
+});

@@ -2,7 +2,7 @@
 
 import { QuorateError } from "@quorate/calls";
 import { formatAddress, parseAddress } from "@quorate/net";
-import { isPool, isPostgresUrl, type PostgresPool, type Server, serversAt } from "@quorate/postgres";
+import { isPool, isPostgresUrl, type PostgresPool, refuseSchema, type Server, serversAt } from "@quorate/postgres";
 import { isValidPath } from "@quorate/zookeeper/client";
 
 /** The default addresses, which are those of a cluster started by `quorate up` on this machine. */
@@ -67,6 +67,7 @@ export function readAddresses(given: string | readonly string[] | PostgresPool |
 
 function databaseAt(address: readonly string[] | PostgresPool): Addresses {
   const servers = serversAt(address);
+  refuseSchema(servers);
   return {
     protocol: "postgres",
     endpoints: servers.map(({ endpoint }) => endpoint),

@@ -193,7 +193,8 @@ test("a wrong argument is rejected with its name", async () => {
   assert.throws(() => connect("a:1", { password: "a" }), /password needs the user option/);
   assert.throws(() => connect("a:1", { user: "a" }), /user needs the password option/);
   assert.throws(() => connect("a:1", { username: "" } as never), /username is not an option/);
-  assert.throws(() => connect({ timeoutMs: 5 } as never), /options go into the second argument/);
+  assert.throws(() => connect({ timeoutMs: 5 } as never, {}), /options go into the second argument/);
+  assert.throws(() => connect({ host: "db" } as never), /host is not an option/);
 });
 
 test("closing a watch ends a loop that is waiting, and its timeout only limits its start", async (t) => {

@@ -3,7 +3,8 @@
  *
  * Each name has one queue, and each call adds one entry at its end. An entry holds the lock once fewer than `permits`
  * entries stand before it. A lock is a semaphore with one permit, and a shared entry does not count other shared
- * entries. A semaphore's entry also waits for a lock's entries before it. Entries never overtake each other, so an entry that holds the lock keeps it until it is removed.
+ * entries. A semaphore's entry also waits for a lock's entries before it. Entries never overtake each other, so an
+ * entry that holds the lock keeps it until it is removed.
  *
  * The backends store the entries. This file has what they all have in common.
  */

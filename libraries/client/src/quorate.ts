@@ -28,7 +28,7 @@ import {
   refuseOptions,
 } from "@quorate/kernel";
 import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
-import type { PostgresPool } from "@quorate/postgres";
+import { isPool, type PostgresPool } from "@quorate/postgres";
 
 import { type Addresses, readAddresses } from "./addresses.ts";
 import { type Clock, REAL_CLOCK, TEST_CLOCK } from "./clock.ts";
@@ -65,6 +65,8 @@ import { OutageLog } from "./outage-log.ts";
 import { ttlSecondsOf } from "./validity.ts";
 import { type Watch, watch, WATCH_OPTIONS, type WatchOptions } from "./watch.ts";
 import { type Transaction, Writes } from "./writes.ts";
+
+type Address = string | readonly string[] | PostgresPool;
 
 export interface ConnectOptions {
   /**
@@ -108,6 +110,8 @@ const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
   useTimeline: true,
 };
 export const TIMEOUT_MS = 10_000;
+/** The default time of `close`, which is also the time that Docker gives a container to stop. */
+const CLOSE_MS = 10_000;
 /**
  * The part of `close`'s time that is kept for aborted work to stop and release its locks: this share, but at most this
  * many milliseconds.
@@ -115,9 +119,17 @@ export const TIMEOUT_MS = 10_000;
 const STOPPING = { share: 1 / 5, maxMs: 3000 };
 
 /**
+ * Creates a client for the addresses in `QUORATE_ENDPOINTS`, or else for the cluster that `quorate up` runs on this
+ * machine. If there is neither, every call fails at once.
+ * @throws TypeError for an invalid address or an unknown option
+ * @example
+ * const q = connect({ timeoutMs: 5000 });
+ */
+export function connect(options?: ConnectOptions): Quorate;
+/**
  * Creates a client. The connection is opened on the first call.
- * @param addresses - Where the keys and locks are kept. Default: `QUORATE_ENDPOINTS`, or else the cluster that
- *   `quorate up` runs on this machine. If there is neither, every call fails at once.
+ * @param addresses - Where the keys and locks are kept. `undefined` is refused, because it usually comes from an
+ *   environment variable that is not set, and the default could then be the wrong place.
  *   - `postgres://USER:PASSWORD@HOST/DATABASE`, or a `pg.Pool`, with whose settings the client opens its own
  *     connections.
  *   - `memory://NAME`, for unit tests. The clients of one process that use the same name share their keys and locks.
@@ -127,8 +139,23 @@ const STOPPING = { share: 1 / 5, maxMs: 3000 };
  * @example
  * const q = connect("10.0.0.1:7502,10.0.0.2:7502,10.0.0.3:7502");
  */
-export function connect(addresses?: string | readonly string[] | PostgresPool, options: ConnectOptions = {}): Quorate {
-  return connectOver(undefined, addresses, options);
+export function connect(
+  addresses: string | readonly string[] | PostgresPool | undefined,
+  options?: ConnectOptions,
+): Quorate;
+export function connect(
+  ...args: [(Address | ConnectOptions | undefined | null)?, (ConnectOptions | undefined)?]
+): Quorate {
+  const [first, options] = args;
+  if (args.length === 0) return connectOver(undefined, undefined);
+  if (first === undefined || first === null) {
+    const advice = "check the variable that it comes from, or leave the argument out to use QUORATE_ENDPOINTS";
+    throw new TypeError(`the address is ${first}: ${advice}`);
+  }
+  const isOptions = typeof first === "object" && !Array.isArray(first) && !isPool(first) && args.length === 1;
+  // The casts are safe because `connectOver` checks both arguments.
+  if (isOptions) return connectOver(undefined, undefined, first as ConnectOptions);
+  return connectOver(undefined, first as Address, options);
 }
 
 /**
@@ -137,7 +164,7 @@ export function connect(addresses?: string | readonly string[] | PostgresPool, o
  */
 export function connectOver(
   link: Link | undefined,
-  addresses: string | readonly string[] | PostgresPool | undefined,
+  addresses: Address | undefined,
   options: ConnectOptions = {},
 ): Quorate {
   checkOptionNames(options, CONNECT_OPTIONS);
@@ -186,7 +213,6 @@ export class Quorate {
   private readonly monitor: ConnectionMonitor;
   /** Writes and lock calls that are still in progress. `close` waits for them. */
   private readonly running = new Set<Promise<unknown>>();
-  private readonly timeoutMs: number;
   /** Aborts when `close` is called. No run of a job, term of a leader, lease or watch begins from then on. */
   private readonly closing = new AbortController();
   /**
@@ -212,7 +238,6 @@ export class Quorate {
    */
   constructor(backend: Backend, timeoutMs: number, logger: Log, addresses?: Addresses) {
     this.logger = logger;
-    this.timeoutMs = timeoutMs;
     this.spans = new Spans(addresses);
     this.clock = addresses?.protocol === "memory" ? TEST_CLOCK : REAL_CLOCK;
     this.defaultValue = addresses === undefined ? "" : processName();
@@ -382,7 +407,8 @@ export class Quorate {
   /**
    * Runs `work` under a distributed semaphore: across all machines, at most `permits` calls with this name run at once.
    * The others wait in the order of their calls.
-   * @param permits - A whole number, at least 1. If callers pass different numbers, the highest one is the limit.
+   * @param permits - A whole number, at least 1. If callers pass different numbers above 1, the highest one is the
+   *   limit. A call with one permit is a lock, and excludes all other calls with its name.
    * @throws QuorateError `lost` if the permit was lost before `work` had ended. If its `outcome` is `unknown`, `work`
    *   has run at least in part, and its writes stay.
    * @throws QuorateError `unavailable` if the cluster cannot be reached, or `refused` if it rejects the request. `work`
@@ -600,12 +626,9 @@ export class Quorate {
    * begins. The client then waits for work that runs under locks and for pending reads and writes, and closes the
    * connection.
    *
-   * With `timeoutMs`, the work that is running may finish, and can take further locks. Its signals abort only when a
-   * fifth of that time is left, or three seconds if that is less. Other calls may still get a lock meanwhile, but have
-   * no promise of time to finish.
-   *
-   * Without `timeoutMs`, all waits and signals abort at once, and the client waits for at most its own `timeoutMs`.
-   * Such a call also aborts the work that an earlier call is letting finish.
+   * The work that is running may finish, and can take further locks. Its signals abort only when a fifth of `timeoutMs`
+   * is left, or three seconds if that is less. `timeoutMs` is 10 s by default. Other calls may still get a lock
+   * meanwhile, but have no promise of time to finish. A second call with `timeoutMs: 0` aborts the signals at once.
    *
    * A lock whose work is still running at the end is not handed over. The client only stops renewing it, so it expires
    * after its `ttlMs`, and its call rejects as `lost`.
@@ -616,9 +639,8 @@ export class Quorate {
    * process.on("SIGTERM", () => q.close({ timeoutMs: 25_000 }));
    */
   async close(options: CloseOptions = {}): Promise<void> {
-    const timeoutMs = closeTimeout(options, this.timeoutMs);
-    const drainMs =
-      options.timeoutMs === undefined ? 0 : timeoutMs - Math.min(STOPPING.share * timeoutMs, STOPPING.maxMs);
+    const timeoutMs = closeTimeout(options, CLOSE_MS);
+    const drainMs = timeoutMs - Math.min(STOPPING.share * timeoutMs, STOPPING.maxMs);
     if (this.ended === undefined) {
       // Set the promise before aborting, because abort listeners may call `close` again.
       this.ended = Promise.resolve().then(() => this.end(timeoutMs, drainMs));
@@ -629,12 +651,8 @@ export class Quorate {
     await this.ended;
   }
 
-  /**
-   * Closes the client. If {@link close} is already letting running work finish, the end of the block only waits for
-   * that.
-   */
   [Symbol.asyncDispose](): Promise<void> {
-    return this.ended ?? this.close();
+    return this.close();
   }
 
   private get mapContext(): LiveMapContext {

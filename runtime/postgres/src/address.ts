@@ -99,6 +99,21 @@ export function withLogin(server: Server, { user, password, tls }: Login): Serve
   return serverOfUrl(url, tls);
 }
 
+/**
+ * Refuses Prisma's `schema` parameter in the address of a part whose tables have a fixed schema. Teams use it to keep
+ * staging and production apart in one database, and those would share our tables without noticing.
+ * @throws TypeError if a server's address names another schema than `public`.
+ */
+export function refuseSchema(servers: readonly Server[]): void {
+  for (const { settings } of servers) {
+    const [, schema = "public"] = /[?&]schema=([^&]*)/.exec(settings().connectionString ?? "") ?? [];
+    if (schema === "public") continue;
+    throw new TypeError(
+      `the address has schema=${schema}, but all users of a database share Quorate's tables: give each environment a database of its own, and remove the parameter`,
+    );
+  }
+}
+
 function serverOfUrl(url: URL, tls?: ClientTls): Server {
   const settings = (): Settings => ({ connectionString: url.href, ssl: tls && { ...tls } });
   return { endpoint: endpointOf(settings()), url, settings };

@@ -75,9 +75,9 @@ export class Connection {
   }
 
   /**
-   * Runs the statements `first`, which select no rows, and then one with a parameter, as one transaction. All messages go out in one write, so
-   * the server needs no further round trip to commit. `pg` has no call for that, because it ends each query with a Sync
-   * message, which commits.
+   * Runs the statements `first`, which select no rows, and then one with a parameter, as one transaction. All messages
+   * go out in one write, so the server needs no further round trip to commit. `pg` has no call for that, because it
+   * ends each query with a Sync message, which commits.
    */
   async queryAfter(first: readonly string[], text: string, parameter: string, wait: Wait): Promise<string | undefined> {
     const config = { text, values: [parameter], rowMode: "array", types: AS_TEXT };

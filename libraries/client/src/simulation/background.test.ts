@@ -109,7 +109,7 @@ test("close aborts running work when a fifth of its time is left, or three secon
     };
     assert.deepEqual(
       [await abortedAfter(undefined), await abortedAfter(5000), await abortedAfter(25_000)],
-      [0, 4000, 22_000],
+      [8000, 4000, 22_000],
     );
   }));
 

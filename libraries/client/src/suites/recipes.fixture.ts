@@ -11,7 +11,7 @@ import { until } from "@quorate/testkit/wait";
 
 import type { EveryOptions, Lock, Quorate, Run } from "../index.ts";
 import { RecordingLogger } from "./logger.fixture.ts";
-import type { Server, StartServer } from "./servers.fixture.ts";
+import { interrupt, type Server, type StartServer } from "./servers.fixture.ts";
 
 type Case = (server: Server) => Promise<void>;
 
@@ -170,7 +170,7 @@ const CASES: Readonly<Record<string, Case>> = {
     let closing = Promise.resolve();
     await q.semaphore("requests", 2, async ({ signal, put }) => {
       closing = q.close();
-      assert.ok(signal.aborted);
+      assert.ok(!signal.aborted);
       await until(() => api.addresses.length === 0);
       await put("last-request", "served");
     });
@@ -227,7 +227,7 @@ const CASES: Readonly<Record<string, Case>> = {
     assert.equal(holders, 1);
   },
 
-  async "close with timeoutMs lets holders and runs finish, but a leader steps down and no run begins"({ client }) {
+  async "close lets holders and runs finish, but a leader steps down and no run begins"({ client }) {
     const logger = new RecordingLogger();
     const [q, other] = [client({ logger }), client()];
     const finish = new AbortController();
@@ -246,7 +246,7 @@ const CASES: Readonly<Record<string, Case>> = {
     ];
     const waiting = q.lock("drained-lock", ({ signal }) => signal.aborted);
     await until(() => working === 4);
-    const closing = q.close({ timeoutMs: 60_000 });
+    const closing = q.close();
     await Promise.all([
       leading,
       ...[q.lead("late", work), q.every("late", 20, work)].map((call) => assert.rejects(call, { code: "closed" })),
@@ -370,28 +370,30 @@ const CASES: Readonly<Record<string, Case>> = {
     }
   },
 
-  async "a second call of close, without timeoutMs, aborts the work that the first is letting finish"({ client }) {
+  async "a second call of close, with no time, aborts the work that the first is letting finish"({ client }) {
     const q = client();
     await q.lock("impatient", async ({ signal }) => {
       void q.close({ timeoutMs: 600_000 });
       const waiting = q.lock("impatient", () => {});
       assert.ok(!signal.aborted);
       void q.close();
+      assert.ok(!signal.aborted);
+      void q.close({ timeoutMs: 0 });
       assert.ok(signal.aborted);
       await assert.rejects(waiting, { code: "closed" });
     });
   },
 
   async "a run that close cuts off is logged, and the next run can tell"({ client }) {
-    for (const options of [{}, { timeoutMs: 1500 }]) {
-      const name = `cut-off-${options.timeoutMs}`;
+    for (const [index, close] of [interrupt, (q: Quorate) => q.close({ timeoutMs: 1500 })].entries()) {
+      const name = `cut-off-${index}`;
       const logger = new RecordingLogger();
       const q = client({ logger });
       const runs: Run[] = [];
       const work = (run: Run): unknown => runs.push(run) === 2 && once(run.signal, "abort");
       const job = q.every(name, 20, work, { value: "old" });
       await until(() => runs.length === 2);
-      await Promise.all([q.close(options), job]);
+      await Promise.all([close(q), job]);
       assert.match(logger.lines.join(), /warn: the job cut-off-\w+, due at .*Z, was interrupted: .*closed/);
       const next = client({ logger });
       await next.every(name, 20, (run) => void (runs.push(run), next.close({ timeoutMs: 10_000 })));

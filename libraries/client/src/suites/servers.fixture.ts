@@ -102,11 +102,16 @@ export function sharedZooKeeper(): StartServer {
   };
 }
 
+/** Closes a client, and aborts the signals of its running work at once. */
+export async function interrupt(client: Quorate): Promise<void> {
+  await Promise.all([client.close(), client.close({ timeoutMs: 0 })]);
+}
+
 /** A server whose clients are closed after the test, before `stop` is called. */
 export function serverAt(t: TestContext, address: string, stop: () => Promise<void>): Server {
   const clients: Quorate[] = [];
   atEnd(t, async () => {
-    await Promise.all(clients.map((client) => client.close()));
+    await Promise.all(clients.map(interrupt));
     await stop();
   });
   const client = (options?: ConnectOptions): Quorate => {
@@ -165,7 +170,7 @@ export async function startProxy(t: TestContext, address: string): Promise<TcpPr
   const proxy = await TcpProxy.open({ host: host!, port: Number(port) });
   const client = connect(address.replace(`${host}:${port}`, proxy.address));
   atEnd(t, async () => {
-    await client.close();
+    await interrupt(client);
     await proxy.close();
   });
   return Object.assign(proxy, { client });

@@ -129,8 +129,9 @@ export class OwnEntry {
   }
 
   /**
-   * Gives up an entry that has or would get the last sequence number, because several can have it, and nobody could tell
-   * which came first. The numbers start again once the queue's earlier entries have left, and its directory is deleted.
+   * Gives up an entry that has or would get the last sequence number, because several can have it, and nobody could
+   * tell which came first. The numbers start again once the queue's earlier entries have left, and its directory is
+   * deleted.
    * @throws QuorateError `unavailable`, so that the call tries again.
    */
   private async restartNumbers(): Promise<never> {

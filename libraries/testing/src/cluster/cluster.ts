@@ -305,8 +305,8 @@ export class Cluster {
   }
 
   /**
-   * Closes the clients from {@link connect}, which have `timeoutMs` to finish their work. Then it stops all nodes and
-   * deletes their data.
+   * Closes the clients from {@link connect}, which have `timeoutMs` to finish their work. Without it, their signals
+   * abort at once. Then it stops all nodes and deletes their data.
    * @throws QuorateError `storage` if the data cannot be deleted.
    * @example
    * await cluster.close();
@@ -325,7 +325,10 @@ export class Cluster {
     // A client that is cut off would keep trying to end its sessions, and so delay the end of the test.
     for (const link of this.clients.values()) link.heal();
     await Promise.allSettled(
-      Array.from(this.clients.keys(), (client) => client.close(timeoutMs === undefined ? {} : { timeoutMs })),
+      Array.from(this.clients.keys(), (client) =>
+        // The second call aborts the signals at once, so that a holder which a test leaves behind does not delay it.
+        Promise.all([client.close({ timeoutMs }), timeoutMs ?? client.close({ timeoutMs: 0 })]),
+      ),
     );
     await Promise.all(Array.from(this.byName.values(), (node) => node.close()));
     await rm(this.directory, { recursive: true, force: true }).catch((cause: unknown) => {
