@@ -48,7 +48,7 @@ const OPENERS = {
   "Chubby.constructor": (options: object) => new Chubby({ endpoints: http(), logger, ...options }),
   "Cluster.start": (options: object) => Cluster.start({ nodes: 1, ...options }),
   "DocumentClient.constructor": (options: object) => new DocumentClient({ endpoints: http(), ...options }),
-  "Documents.start": (options: object) => Documents.start({ ...place(), ...options }),
+  "Documents.start": (options: object) => Documents.start({ ...place(), authenticate: () => undefined, ...options }),
   "Mesh.join": (options: object) => Mesh.join({ name: "a", listen: "127.0.0.1:0", logger, ...options }),
   "Node.constructor": (options: object) => new Node({ ...place(), ...options }),
   open: (options: object) => open({ ...place(), ...alone(), machine, ...options }),
@@ -189,7 +189,7 @@ const OBJECTS: Readonly<Record<string, Row<unknown>>> = {
   }),
   SharedDocument: row({ open: () => OPENERS["SharedDocument.constructor"]({}) }),
   Documents: row({
-    open: () => lastOfTwo((options) => Documents.start(options)),
+    open: () => lastOfTwo((options) => Documents.start({ ...options, authenticate: () => undefined })),
     calls: {
       keep: (documents, options) => documents.keep("a", "label", options),
       restore: (documents, options) => documents.restore("a", 1, options),

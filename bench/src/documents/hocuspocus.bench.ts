@@ -50,7 +50,7 @@ const OPENED = 200;
 const EMBEDDED = `
 const [entry, dataDir, address, port] = process.argv.slice(1);
 import(entry).then(async ({ Documents }) => {
-  const documents = await Documents.start({ dataDir });
+  const documents = await Documents.start({ dataDir, flags: { documentsAnonymous: true } });
   documents.mount(require("node:http").createServer().listen(Number(port), address, () => console.log("listens")));
 });
 `;

@@ -41,7 +41,7 @@ const pool = new (require("node:module").createRequire(folder + "/")("pg").Pool)
 import(entry).then(async ({ Documents, postgresHooks }) => {
   await pool.query("CREATE TABLE IF NOT EXISTS documents (name text PRIMARY KEY, data bytea)");
   const { load, change } = postgresHooks(pool);
-  const documents = await Documents.start({ ...(dataDir ? { dataDir } : { database: pool }), load, ...(isExporting && { change }) });
+  const documents = await Documents.start({ ...(dataDir ? { dataDir } : { database: pool }), load, ...(isExporting && { change }), flags: { documentsAnonymous: true } });
   documents.mount(require("node:http").createServer().listen(Number(port), address, () => console.log("listens")), "/");
   process.once("SIGTERM", () => documents.close().finally(() => process.exit()));
 });

@@ -13,6 +13,9 @@ import { Doc, SharedText } from "@quorate/package/crdt";
 import { DocumentClient, SharedDocument } from "@quorate/package/documents";
 import { type DocumentChange, Documents } from "@quorate/package/node";
 
+/** The hook of an instance that admits no client. */
+const authenticate = (): undefined => undefined;
+
 test("documents are served at a path of the application's server, with its hooks", async (t) => {
   const dataDir = await mkdtemp(path.join(os.tmpdir(), "quorate-documents-"));
   const template = new Doc({ client: 1 });
@@ -79,6 +82,29 @@ test("documents are served at a path of the application's server, with its hooks
   assert.equal(response.resume().statusCode, 404);
 });
 
+test("a start needs a way to decide who gets in, or the flag that admits everybody", async (t) => {
+  const dataDir = await newDirectory(t);
+  for (const place of [{ dataDir }, { database: "postgres://127.0.0.1:1/none" }]) {
+    const wayOut = { name: "TypeError", message: /`authenticate`.*documentsAnonymous: true/ };
+    await assert.rejects(Documents.start({ ...place, authenticate: undefined }), wayOut);
+    const flags = { documentsJwksUrl: "http://127.0.0.1:1/keys" };
+    await assert.rejects(Documents.start({ ...place, authenticate, flags }), /needs --documents-token-audience/);
+  }
+  const readThrough = async (hooks: object) => {
+    await using documents = await Documents.start({ dataDir, flags: { documentsAnonymous: true }, ...hooks });
+    await documents.content().write("notes", { text: "open" });
+    return (await fetch(`http://${documents.address("http")}/documents/notes`)).status;
+  };
+  assert.deepEqual([await readThrough({}), await readThrough({ authenticate })], [200, 401]);
+});
+
+test("an instance whose members are missing founds no cluster of its own", async (t) => {
+  const dataDir = await newDirectory(t);
+  for (const more of [{ members: undefined }, { name: "n2", secret: "s".repeat(32) }]) {
+    await assert.rejects(Documents.start({ dataDir, authenticate, ...more }), /would found a cluster of its own/);
+  }
+});
+
 test("a misspelled or doubled hook is an error", async () => {
   const dataDir = path.join(os.tmpdir(), "quorate-never-created");
   const misspelled = { dataDir, onAuthenticate: () => {} };
@@ -97,7 +123,13 @@ test("a call that was cancelled while it waited for the load hook writes nothing
     stop.abort();
     return template.encode();
   };
-  const documents = await Documents.start({ dataDir, load, change() {}, flags: { documentsUnloadMs: 60_000 } });
+  const documents = await Documents.start({
+    dataDir,
+    authenticate,
+    load,
+    change() {},
+    flags: { documentsUnloadMs: 60_000 },
+  });
   t.after(async () => {
     await documents.close();
     await rm(dataDir, { recursive: true });
@@ -117,6 +149,7 @@ test("the calls that may load a document pass their context to the hooks", async
   };
   const documents = await Documents.start({
     dataDir: await newDirectory(t),
+    authenticate,
     load,
     change: ({ context }) => changed.push(context),
   });
@@ -137,6 +170,7 @@ test("a replacement that the change hook has not stored has an unknown outcome, 
   const change = ({ text }: DocumentChange) => (++calls === 1 ? Promise.reject(new Error("down")) : stored.push(text));
   await using documents = await Documents.start({
     dataDir: await newDirectory(t),
+    authenticate,
     load: () => undefined,
     change,
     flags: { logLevel: "silent" },
@@ -154,13 +188,15 @@ test("a start needs exactly one place for the log, and refuses the options that 
     await assert.rejects(Documents.start({ database, ...more }), /has no effect with `database`/);
   }
   await assert.rejects(Documents.start({ database, flags: { httpPort: 1 } }), /httpPort is not an option/);
-  await assert.rejects(Documents.start({ database: "mysql://db" }), TypeError);
-  await assert.rejects(Documents.start({ database, signal: AbortSignal.timeout(50) }), { code: "cancelled" });
+  await assert.rejects(Documents.start({ database: "mysql://db", authenticate }), TypeError);
+  await assert.rejects(Documents.start({ database, authenticate, signal: AbortSignal.timeout(50) }), {
+    code: "cancelled",
+  });
 });
 
 test("Documents starts only with the hooks that the file document-hooks in its data directory allows", async (t) => {
   const dataDir = await newDirectory(t);
-  const start = async (hooks: object) => (await Documents.start({ dataDir, ...hooks })).close();
+  const start = async (hooks: object) => (await Documents.start({ dataDir, authenticate, ...hooks })).close();
   await start({});
   await assert.rejects(start({ change() {} }), /allows only "none".*to that file$/);
   await assert.rejects(start({ load() {} }), /allows only "none".*overwrites your row$/);
@@ -171,7 +207,7 @@ test("Documents starts only with the hooks that the file document-hooks in its d
 });
 
 test("deleting a missing document does nothing", async (t) => {
-  await using documents = await Documents.start({ dataDir: await newDirectory(t) });
+  await using documents = await Documents.start({ dataDir: await newDirectory(t), authenticate });
   await documents.delete("missing");
   assert.equal(await documents.content().text("missing"), undefined);
 });
@@ -180,6 +216,7 @@ test("when the limit on concurrent hook calls is reached, replace waits for as l
   let failures = 0;
   await using documents = await Documents.start({
     dataDir: await newDirectory(t),
+    authenticate,
     change({ document }) {
       if (document === "failing" && failures++ === 0) throw new Error("down");
     },

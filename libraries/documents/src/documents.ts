@@ -55,9 +55,10 @@ export class Documents {
   /**
    * Starts to serve documents, whose log is in a `database` or in a `dataDir`. With a `dataDir` but no `members`, the
    * node is a cluster of one.
-   * @throws TypeError or RangeError that names a wrong option. It is also a TypeError if this process lacks a `load` or
-   *   `change` hook that the log is used with, or has an additional one. The message says how to add or retire a hook
-   *   on purpose.
+   * @throws TypeError or RangeError that names a wrong option. It is a TypeError if there is neither `authenticate` nor
+   *   a key for tokens, unless `flags.documentsAnonymous` admits everybody, and if `members` is given as undefined. It
+   *   is also one if this process lacks a `load` or `change` hook that the log is used with, or has an additional one.
+   *   The message says how to add or retire a hook on purpose.
    * @throws QuorateError `address` if a port is in use, `storage` if the data directory is in use or damaged, `refused`
    *   if the cluster or the database does not accept this node, `unavailable` if the database cannot be reached for 20
    *   s, or `cancelled`.

@@ -16,7 +16,9 @@ const KEY = "k".repeat(32);
 export const access: AccessTable = (_t, file) => ({
   flags: { documentsKeyFile: file(KEY) },
   open: async ({ http = "" }) => {
-    const signed = await new SignJWT({ documents: SECRET }).setProtectedHeader({ alg: "HS256" }).sign(Buffer.from(KEY));
+    const signed = await new SignJWT({ documents: SECRET, access: "write" })
+      .setProtectedHeader({ alg: "HS256" })
+      .sign(Buffer.from(KEY));
     const url = `ws://${http}/documents`;
     const bearer = `Bearer ${signed}`;
     // Make the edit large, so that it reaches the service's thread in several parts.

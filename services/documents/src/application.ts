@@ -32,7 +32,12 @@ export function applicationOf(settings: DocumentsSettings, own: Hooks): Applicat
   }
   const verify = verifierOf(settings);
   if (hooks.authenticate) return { hooks, access: hookAccess(hooks.authenticate, verify) };
-  return { hooks, access: verify ? tokenAccess(verify) : openAccess };
+  if (verify) return { hooks, access: tokenAccess(verify) };
+  if (settings.documentsAnonymous) return { hooks, access: openAccess };
+  throw unusable(
+    "documents need a way to decide who gets in: give Documents.start an `authenticate` hook, or give the node --documents-authenticate-url, --documents-key-file or --documents-jwks-url. " +
+      "To let everybody read, change and empty all documents, give --documents-anonymous, which in a program is flags: { documentsAnonymous: true }",
+  );
 }
 
 function hooksOf(settings: DocumentsSettings, own: Hooks): Hooks {
@@ -58,7 +63,12 @@ function hooksOf(settings: DocumentsSettings, own: Hooks): Hooks {
 function verifierOf(settings: DocumentsSettings): VerifyToken | undefined {
   const { documentsKeyFile: file, documentsJwksUrl: jwksUrl } = settings;
   const { documentsTokenIssuer: issuer, documentsTokenAudience: audience } = settings;
-  const rules = { jwksUrl, issuer, audience };
+  if (jwksUrl !== "" && audience === "") {
+    throw unusable(
+      "--documents-jwks-url needs --documents-token-audience, because an identity provider signs other applications' tokens with the same keys. To accept those too, give the audience *",
+    );
+  }
+  const rules = { jwksUrl, issuer, audience: audience === "*" ? "" : audience };
   if (file !== "") {
     const verifier = (key: string) => tokenVerifier({ ...rules, key: Buffer.from(key) });
     return fromFile("--documents-key-file", file, verifier);

@@ -85,7 +85,9 @@ test("edits that two tabs have exchanged without the server arrive as soon as on
 test("a client that is refused does not try again", limits, async (t) => {
   const key = Buffer.alloc(32, 7);
   const { url } = await startDocuments(t, { access: tokenAccess(tokenVerifier({ key })) });
-  const token = await new SignJWT({ documents: "mine" }).setProtectedHeader({ alg: "HS256" }).sign(key);
+  const token = await new SignJWT({ documents: "mine", access: "write" })
+    .setProtectedHeader({ alg: "HS256" })
+    .sign(key);
   const ann = openWithYWebsocket(t, url, "a", { token });
   const closed = await new Promise<{ code: number; reason: string }>((resolve) => {
     ann.provider.once("closed", resolve);

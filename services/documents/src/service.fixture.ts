@@ -47,7 +47,7 @@ export async function startDocuments(
     ({ node, group: own }) => {
       const documents = new DocumentStore(undefined, { keepsDeleted: options.documentsKeepDeleted ?? false });
       const group = node.replicate({ ...own, machine: documents });
-      const all = { ...defaultsOf(settings), ...options };
+      const all = { ...defaultsOf(settings), documentsAnonymous: true, ...options };
       const { access, hooks } = applicationOf(all, options.hooks ?? {});
       const server = clusterServer(node, group, {
         documents,

@@ -1,6 +1,7 @@
 import { file, origins, type Setting, type SettingTable, text, toggle, wholeNumber } from "@quorate/service/settings";
 
 export interface DocumentsSettings {
+  readonly documentsAnonymous: boolean;
   readonly documentsKeyFile: string;
   readonly documentsJwksUrl: string;
   readonly documentsTokenIssuer: string;
@@ -21,12 +22,15 @@ export interface DocumentsSettings {
 }
 
 export const settings: SettingTable<DocumentsSettings> = {
-  documentsKeyFile: file(
-    "file with the key that signs document tokens; without a key or an authenticate hook, clients need no token",
+  documentsAnonymous: toggle(
+    "let every client read, change and empty all documents; a key or an authenticate hook takes precedence, and documents need one of the three",
   ),
+  documentsKeyFile: file("file with the key that signs document tokens"),
   documentsJwksUrl: url("URL of a JWKS with the public keys that verify document tokens"),
-  documentsTokenIssuer: claim("iss"),
-  documentsTokenAudience: claim("aud"),
+  documentsTokenIssuer: claim("value that document tokens must have in their iss claim"),
+  documentsTokenAudience: claim(
+    "value that document tokens must have in their aud claim, which a JWKS needs; * also accepts the tokens of other applications",
+  ),
   documentsAuthenticateUrl: url("URL of the hook that decides a client's user and access rights"),
   documentsLoadUrl: url("URL of the hook that returns the initial content of a document"),
   documentsChangeUrl: url("URL of the hook that receives the changes of documents"),
@@ -92,8 +96,7 @@ function url(description: string): Setting<string> {
   return { argument: "<url>", description, fallback: "", isCompared: "presence", ...kind };
 }
 
-function claim(name: string): Setting<string> {
-  const description = `value that document tokens must have in their ${name} claim`;
+function claim(description: string): Setting<string> {
   return {
     argument: "<text>",
     description,

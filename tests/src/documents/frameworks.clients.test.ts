@@ -21,14 +21,10 @@ import * as Y from "yjs";
 
 import { codeOf, filesOf } from "../package/documented-code.ts";
 
-/** The guide's module from which the examples import `documents`, with a hook that admits only the token "secret". */
+/** The guide's module from which the examples import `documents`. Its hook admits only the token "secret". */
 const DOCUMENTS = filesOf("docs/guides/documents-server.md")
   .get("documents.ts")!
-  .replace("quorate/node", import.meta.resolve("quorate/node"))
-  .replace(
-    '"data"',
-    '$&, authenticate: ({ token }) => (token === "secret" ? { user: "ann", access: "write" } : undefined)',
-  );
+  .replace("quorate/node", import.meta.resolve("quorate/node"));
 
 const examples = codeOf("docs/guides/documents-server.md").filter((code) => /^\/\/ [\w-]+\.ts\n.*"\/chat"/s.test(code));
 

@@ -50,7 +50,7 @@ after(() => pool.end().then(() => postgres.remove()));
 /** Runs a block that calls `Documents.start`, with a temporary data directory, and returns the documents' content. */
 async function startBlock(t: TestContext, code: string, given: object) {
   const local = code.replace('dataDir: "data"', `dataDir: ${JSON.stringify(temporaryDirectory(t))}`);
-  const made = await runBlock<{ documents: Documents; pool?: pg.Pool }>(local, { Documents, ...given });
+  const made = await runBlock<{ documents: Documents; pool?: pg.Pool }>(local, { Documents, authenticate, ...given });
   atEnd(t, () => made.documents.close().then(() => made.pool?.end()));
   return made.documents.content("ann");
 }
@@ -73,7 +73,7 @@ function keyFile(t: TestContext, key: string): string {
 }
 
 for (const [place, code, given] of [
-  ["in PostgreSQL", blockWith("new pg.Pool()", DATABASE), { authenticate }],
+  ["in PostgreSQL", blockWith("new pg.Pool()", DATABASE), {}],
   ["on a disk", blockWith("documentsUnloadMs", DATABASE), { pool, postgresHooks }],
 ] as const) {
   test(`with the log ${place}, an existing row is imported and exported`, async (t) => {

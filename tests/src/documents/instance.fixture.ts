@@ -43,7 +43,7 @@ export async function startInstance(t: TestContext, options: DocumentsOptions): 
   const [warnings, errors]: [string[], unknown[]] = [[], []];
   const warn = (...line: unknown[]): void => void warnings.push(String(line.at(-1)));
   const logger = { debug() {}, info() {}, warn, error: (...line: unknown[]) => void errors.push(line) };
-  const flags = { documentsChangeMs: 10, ...options.flags };
+  const flags = { documentsAnonymous: true, documentsChangeMs: 10, ...options.flags };
   const documents = await Documents.start({ logger, timeoutMs: 30_000, ...options, flags });
   const server = createServer(documents.handler("/documents")).listen(0, "127.0.0.1");
   documents.mount(server);
@@ -91,7 +91,7 @@ export function keyFlags(t: TestContext): { readonly documentsKeyFile: string } 
 
 /** @param iat - When the token was issued, in seconds since 1970. */
 export function tokenOf(sub: string, iat: number = Math.floor(Date.now() / 1000) - 60): string {
-  const parts = [{ alg: "HS256" }, { sub, documents: "*", iat }];
+  const parts = [{ alg: "HS256" }, { sub, documents: "*", access: "write", iat }];
   const body = parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
   return `${body}.${createHmac("sha256", KEY).update(body).digest("base64url")}`;
 }

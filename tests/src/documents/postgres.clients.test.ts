@@ -92,7 +92,11 @@ test("the guide's own hooks export existing and new rows, so that an empty log i
   // The guide shows each hook in a call of its own. Collect both, to start one instance with them.
   const shown: Hooks = {};
   for (const code of [guide("hooks", "Give a document its first content")[0]!, saving!])
-    await runBlock(code, { pool, Documents: { start: (options: Hooks) => Object.assign(shown, options) } });
+    await runBlock(code, {
+      pool,
+      authenticate: undefined,
+      Documents: { start: (options: Hooks) => Object.assign(shown, options) },
+    });
   const options = { ...shown, dataDir: undefined, database };
   const { content, documents } = await startInstance(t, options);
   assert.equal(await content.text("notes"), "legacy");
@@ -421,11 +425,13 @@ test("a role without privileges is told the command, and then works even if it m
   const { database: own, sql } = await newDatabase();
   await sql("CREATE ROLE worker LOGIN PASSWORD 'secret' CONNECTION LIMIT 1");
   const database = own.replace("app:", "worker:");
-  await assert.rejects(Documents.start({ database }), {
+  await assert.rejects(Documents.start({ database, authenticate: () => undefined }), {
     code: "refused",
     message: /quorate schema documents .* --grant worker/,
   });
-  await assert.rejects(Documents.start({ database: own.replace("secret", "wrong") }), { code: "refused" });
+  await assert.rejects(Documents.start({ database: own.replace("secret", "wrong"), authenticate: () => undefined }), {
+    code: "refused",
+  });
   for (const grant of ["worker", "app"]) await sql(schemaStatements("documents", own, { grant }).join(";"));
   const [limited, other] = [await startInstance(t, { database }), await startInstance(t, { database: own })];
   const editor = await limited.open("page");

@@ -20,6 +20,8 @@ import { STORE_A_DOCUMENT } from "./programs.ts";
 
 const BUILD = "NEXT_TELEMETRY_DISABLED=1 node node_modules/next/dist/bin/next build";
 const FILES = filesOf("docs/guides/nextjs.md");
+// Add the documents service to the guide's node, because it runs in a thread, whose files the build has to copy too.
+const WITH_DOCUMENTS = 'services: ["etcd", "documents"], flags: { documentsAnonymous: true,';
 const host = ownAddress();
 const installed = new InstalledPackage();
 
@@ -36,7 +38,8 @@ before(async () => {
 after(() => installed.remove());
 
 function add(...files: readonly string[]): void {
-  for (const file of files) installed.write(file, FILES.get(file) ?? assert.fail(file));
+  for (const file of files)
+    installed.write(file, (FILES.get(file) ?? assert.fail(file)).replace("flags: {", WITH_DOCUMENTS));
 }
 
 async function buildAndStart(t: TestContext, variables: Variables): Promise<Program> {

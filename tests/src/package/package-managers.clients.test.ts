@@ -49,7 +49,7 @@ const NODES = `
   const cluster = await Cluster.start({ nodes: 1, services });
   await use(cluster.connect(), cluster.address("n1", "http"), os.tmpdir());
   await cluster.close();
-  const node = new Node({ name: "n1", dataDir: "data", services, flags: { portBase: 0 } });
+  const node = new Node({ name: "n1", dataDir: "data", services, flags: { portBase: 0, documentsAnonymous: true } });
   await node.start();
   await use(node.connect(), node.address("http"), "data");
   await node.close();`;

@@ -109,7 +109,9 @@ test("the libraries and the client of documents run in a browser, from bundles o
   await build({ entryPoints: [entry], bundle: true, outfile: `${installed.directory}/esbuild.js` });
   installed.write("index.html", `<script type="module" src="./page.mjs"></script>`);
   await installed.succeeds(`node ${TOOLS}/vite/bin/vite.js build --outDir . --assetsDir vite`);
-  const node = installed.start("npx quorate serve --name n1 --data-dir notes --port-base 0 --services documents");
+  const node = installed.start(
+    "npx quorate serve --name n1 --data-dir notes --port-base 0 --services documents --documents-anonymous",
+  );
   t.after(() => node.kill());
   const [, address] = await node.prints(/n1 serves .*http ([\d.:]+)/, COMMAND_MS);
   const browser = await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });

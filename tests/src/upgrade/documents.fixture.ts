@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 
 import { atEnd } from "@quorate/testkit/cleanup";
-import { FIRST_RELEASE, type Release } from "@quorate/testkit/releases";
+import { CURRENT, FIRST_RELEASE, type Release } from "@quorate/testkit/releases";
 import { until } from "@quorate/testkit/wait";
 import { DocumentClient } from "quorate/documents";
 import type { DocumentChange, Documents, DocumentsOptions } from "quorate/node";
@@ -39,7 +39,7 @@ export function typed(text: string): Uint8Array {
 
 export async function start(t: TestContext, release: Release, options: DocumentsOptions): Promise<Documents> {
   const node = entryOf(release, "quorate/node");
-  const flags = { documentsChangeMs: 10, ...options.flags };
+  const flags = { documentsChangeMs: 10, ...(release === CURRENT && { documentsAnonymous: true }), ...options.flags };
   const documents = await node.Documents.start({ logger: SILENT, timeoutMs: 30_000, ...options, flags });
   atEnd(t, () => documents.close({ timeoutMs: 0 }));
   return documents;

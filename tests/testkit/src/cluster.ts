@@ -352,11 +352,13 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
     const given = argumentsOf({ ...own, ...security?.nodeFlags(name), ...settings });
     const secure = security === undefined ? [] : ["--client-cert-auth"];
     const insecure = hosts === undefined ? [] : ["--insecure"];
+    // Earlier releases admit everybody to documents without this flag, and do not know it.
+    const anonymous = program === COMMAND ? ["--documents-anonymous"] : [];
     const proxied = this.names.includes(name) ? this.others(name) : [];
     return new NodeProcess({
       program,
       runner: hosts?.runOn(name),
-      arguments: [...more, ...(this.flagsOf?.(name, this) ?? []), ...given, ...secure, ...insecure],
+      arguments: [...more, ...(this.flagsOf?.(name, this) ?? []), ...given, ...secure, ...insecure, ...anonymous],
       log: this.logFile(name),
       clockFile: this.clockFiles.get(name),
       probeDirectory: this.hasMemoryProbes ? this.directory : undefined,

@@ -8,7 +8,7 @@ import { addressIn, run, Running } from "../harness.fixture.ts";
 import { withDocument } from "./copy.ts";
 
 test("an export that is longer than a message and an entry of the log is imported", async (t) => {
-  const flags = ["--data-dir", temporaryDirectory(t), "--port-base", "0"];
+  const flags = ["--data-dir", temporaryDirectory(t), "--port-base", "0", "--documents-anonymous"];
   const node = new Running(t, ["serve", "--name", "n1", "--services", "documents", ...flags]);
   const at = { endpoints: addressIn(await node.line((line) => line.startsWith("n1 serves")), "http") };
   await withDocument("a", at, (doc) => {

@@ -11,8 +11,11 @@ import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { addressIn, ask, run, Running } from "../harness.fixture.ts";
 
 test("a text is imported, restored and deleted, and a missing one is not exported as empty", async (t) => {
-  const flags = ["--data-dir", temporaryDirectory(t), "--port-base", "0"];
-  const node = new Running(t, ["serve", "--name", "n1", "--services", "documents", ...flags]);
+  const flags = ["--name", "n1", "--services", "documents", "--data-dir", temporaryDirectory(t), "--port-base", "0"];
+  const refused = await run(["serve", ...flags]);
+  assert.equal(refused.status, 1);
+  assert.match(refused.stderr, /who gets in.*--documents-anonymous/);
+  const node = new Running(t, ["serve", ...flags, "--documents-anonymous"]);
   const endpoint = addressIn(await node.line((line) => line.startsWith("n1 serves")), "http");
   const at = ["--endpoints", endpoint];
   const documents = (...args: string[]) => ask("documents", ...args, ...at);
@@ -67,7 +70,7 @@ test("an import gives a document exactly the export's content, and a refused one
       .join(".");
     return `${text}.${createHmac("sha256", key).update(text).digest("base64url")}`;
   };
-  const [writer, reader] = [tokenOf({ documents: "*" }), tokenOf({ documents: "*", access: "read" })];
+  const [writer, reader] = [tokenOf({ documents: "*", access: "write" }), tokenOf({ documents: "*", access: "read" })];
   const importing = (input: Uint8Array, token = writer, ...more: string[]) =>
     run(["documents", "import", name, ...at, ...more], { input: Buffer.from(input), env: { QUORATE_TOKEN: token } });
   const stored = async () => {

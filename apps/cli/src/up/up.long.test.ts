@@ -40,6 +40,30 @@ async function isHealthy({ http }: Pick<ReadyNode, "http">): Promise<boolean> {
   );
 }
 
+test("documents need no token on this machine, unless other sites or a proxy may reach them", async (t) => {
+  const flags = ["--nodes", "1", "--services", "documents"];
+  const { nodes } = await startUp(t, temporaryDirectory(t), ...flags);
+  const statusFor = async (origin: string) =>
+    (await fetch(`http://${nodes[0]!.http}/documents/notes?as=editable`, { headers: { origin } })).status;
+  assert.deepEqual([await statusFor("http://localhost:8000"), await statusFor("https://other.example")], [200, 403]);
+  for (const wider of [
+    ["--documents-origins", "*"],
+    ["--host-names", "tunnel.example"],
+  ]) {
+    const { status, stderr } = await run([
+      "up",
+      "--data-dir",
+      temporaryDirectory(t),
+      "--port-base",
+      "0",
+      ...flags,
+      ...wider,
+    ]);
+    assert.notEqual(status, 0);
+    assert.match(stderr, /--documents-anonymous/);
+  }
+});
+
 test("a cluster of three", async (t) => {
   const dataDir = temporaryDirectory(t);
   const { up, nodes, http, etcd } = await startUp(t, dataDir);

@@ -6,6 +6,7 @@
 import fs from "node:fs";
 import path from "node:path";
 
+import { documents } from "@quorate/documents/service";
 import { moveLocalChain, refuseLocalChain } from "@quorate/server/local-move";
 import {
   checkTimes,
@@ -151,6 +152,7 @@ async function plan(flags: UpFlags, terminal: Terminal): Promise<Plan> {
     if (isShared && value === true) return [`--${kebab(name)}`];
     return isShared && typeof value === "string" ? [`--${kebab(name)}`, value] : [];
   });
+  if (admitsAnonymous(sources, resolved.values.hostNames)) passedOn.push("--documents-anonymous");
   const config = file === undefined ? [] : ["--config", file];
   const planOf = (name: string, portBase: number, cluster: readonly string[]): NodePlan => {
     const own = {
@@ -175,6 +177,15 @@ async function plan(flags: UpFlags, terminal: Terminal): Promise<Plan> {
     );
   });
   return { dataDir, authority, plans };
+}
+
+/**
+ * Whether documents need no token by default. That is so only while the nodes serve nothing but the programs and web
+ * pages of this machine: foreign origins would let other sites in, and further host names mean a proxy or a tunnel.
+ */
+function admitsAnonymous(sources: Parameters<typeof resolveSettings>[1], hostNames: readonly string[]): boolean {
+  const { given } = resolveSettings(documents.settings, sources);
+  return !given("documentsAnonymous") && !given("documentsOrigins") && hostNames.length === 0;
 }
 
 /** Returns the plans of a cluster's present members, or founds the cluster if `dataDir` has none. */

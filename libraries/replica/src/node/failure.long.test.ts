@@ -22,7 +22,7 @@ const STARTS: Record<string, (t: TestContext, dataDir: string) => Promise<() => 
     return () => counter.execute(1);
   },
   async Documents(t, dataDir) {
-    const documents = await Documents.start({ dataDir });
+    const documents = await Documents.start({ dataDir, authenticate: () => undefined });
     atEnd(t, () => documents.close());
     return () => documents.revoke("ann");
   },

@@ -74,7 +74,12 @@ test("a start that waits to join ends at its timeout, and closes the node", asyn
 
 test("a call of Documents that ends without a majority has the outcome never", async (t) => {
   const members = { n1: `${ownAddress()}:7501`, n2: `${ownAddress()}:7501` };
-  const documents = await Documents.start({ dataDir: temporaryDirectory(t), members, logger: recordingLog() });
+  const documents = await Documents.start({
+    dataDir: temporaryDirectory(t),
+    members,
+    authenticate: () => undefined,
+    logger: recordingLog(),
+  });
   atEnd(t, () => documents.close({ timeoutMs: 0 }));
   await assert.rejects(documents.revoke("ann", { timeoutMs: 1 }), { code: "unavailable", outcome: "never" });
   const waiting = assert.rejects(documents.delete("notes"), { code: "closed", outcome: "never" });
@@ -89,6 +94,7 @@ test("the change hook may still call Documents while close delivers the last edi
   const documents: Documents = await Documents.start({
     dataDir: temporaryDirectory(t),
     flags: { documentsChangeMs: 60_000 },
+    authenticate: () => undefined,
     change: ({ document }) => (documents.broadcast(document, "saved"), stored.push(document)),
   });
   const doc = new Doc({ client: 1 });

@@ -22,7 +22,7 @@ test("an embedded instance that returns with an empty directory rejoins by itsel
     const options = { name, members, dataDir: path.join(directory, name) };
     const onFatal = (error: unknown): void => void errors.push(error);
     const flags = { logLevel: "silent" };
-    instances.set(name, await Documents.start({ ...options, flags, onFatal }));
+    instances.set(name, await Documents.start({ ...options, flags, onFatal, authenticate: () => undefined }));
     return instances.get(name)!;
   };
   t.after(async () => {

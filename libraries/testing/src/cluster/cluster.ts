@@ -42,6 +42,8 @@ export interface ClusterOptions extends CallOptions {
 
 /** Timeouts that make elections fast, but do not trigger one when a busy machine briefly delays a thread. */
 const TIMES = { electionMs: 300, heartbeatMs: 20 };
+/** Documents need no token unless the test gives a key or a hook, because the nodes are temporary and on loopback. */
+const DEFAULT_FLAGS = { portBase: 0, logLevel: "silent", documentsAnonymous: true };
 const OPTIONS: OptionNames<ClusterOptions> = { ...CALL_OPTIONS, nodes: true, services: true, flags: true };
 const OWN_FLAGS = ["name", "dataDir", "cluster", "services", "join", "rejoin"];
 const LEADER_MS = 30_000;
@@ -87,7 +89,7 @@ export class Cluster {
   private async create({ nodes = 3, flags = {} }: ClusterOptions): Promise<void> {
     const { directory, services } = this;
     const names = Array.from({ length: nodes }, (_, index) => `n${index + 1}`);
-    const common = { services: services.join(","), portBase: 0, logLevel: "silent", ...TIMES, ...flags };
+    const common = { services: services.join(","), ...DEFAULT_FLAGS, ...TIMES, ...flags };
     const chain = isLocalChain(services, { flags: common }, nodes)
       ? await localChainSettings(directory, new Map(names.map((name) => [name, 0])))
       : undefined;

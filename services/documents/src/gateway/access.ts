@@ -68,13 +68,13 @@ export const openAccess: Access = () => {
 
 /**
  * Grants access by a token's claims. `documents` is required, and is a name or a list of names, where `notes/*` stands
- * for all names that begin with `notes/`. `access` is `read` or `write` (the default), and `sub` is the user.
+ * for all names that begin with `notes/`. `access` must be `read` or `write`, and `sub` is the user.
  */
 export function tokenAccess(verify: VerifyToken): Access {
   return async (document, { token }, nowMs) => {
     const claims = await verify(token, nowMs);
     if (typeof claims === "string") return denied(claims);
-    const { documents, access = "write", exp = Infinity, iat = 0, sub: user } = claims;
+    const { documents, access, exp = Infinity, iat = 0, sub: user } = claims;
     const names: readonly unknown[] = Array.isArray(documents) ? documents : [documents];
     if (!names.some((name) => covers(name, document))) {
       return denied("the token is for other documents");

@@ -35,7 +35,7 @@ test("a checkpoint is written long before the log has --checkpoint-bytes", async
       fail: rethrow,
     };
     // The cast is safe, because the service uses the rest of the host only after errors.
-    const prepared = prepare(host as unknown as ThreadHost, defaultsOf(settings));
+    const prepared = prepare(host as unknown as ThreadHost, { ...defaultsOf(settings), documentsAnonymous: true });
     const {
       result,
       arguments: [{ machine }],

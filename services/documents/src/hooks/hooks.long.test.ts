@@ -254,7 +254,7 @@ test("tokens are verified with the keys of a JWKS address, until their user is r
   const keys = [{ ...(await exportJWK(rsa.publicKey)), kid: "RS256" }];
   const jwksUrl = await serve(t, (_, response) => response.end(JSON.stringify({ keys })));
   const sign = (claims: JWTPayload, alg: string = "RS256") =>
-    new SignJWT({ documents: "*", sub: "ann", aud: "notes", iat: 1, ...claims })
+    new SignJWT({ documents: "*", access: "write", sub: "ann", aud: "notes", iat: 1, ...claims })
       .setProtectedHeader({ alg, kid: alg })
       .sign({ RS256: rsa.privateKey, ES256: other.privateKey }[alg] ?? Buffer.from(KEY));
   const { url, server } = await startDocuments(t, { documentsJwksUrl: jwksUrl, documentsTokenAudience: "notes" });
@@ -262,6 +262,7 @@ test("tokens are verified with the keys of a JWKS address, until their user is r
   for (const token of [sign({ aud: "mail" }), sign({}, "ES256"), sign({}, "HS256")]) {
     assert.equal((await refusalOf(open(await token))).reason, "the token is not valid");
   }
+  assert.match((await refusalOf(open(await sign({ access: undefined })))).reason, /"access" claim must be/);
   const ann = open(await sign({}));
   await until(() => ann.provider.synced);
   const refusal = refusalOf(ann);
@@ -274,8 +275,8 @@ test("tokens are verified with the keys of a JWKS address, until their user is r
   await assert.rejects(tokenVerifier({ jwksUrl: down })(await sign({}), Date.now()), /cannot fetch the public keys/);
   const claims: unknown[] = [];
   const hooks = { authenticate: (request: AuthenticateRequest) => void claims.push(request.claims?.["sub"]) };
-  const withHook = await startDocuments(t, { documentsJwksUrl: jwksUrl, hooks });
-  for (const token of [await sign({}), await sign({}, "ES256")]) {
+  const withHook = await startDocuments(t, { documentsJwksUrl: jwksUrl, documentsTokenAudience: "*", hooks });
+  for (const token of [await sign({ aud: "mail" }), await sign({}, "ES256")]) {
     await refusalOf(openWithYWebsocket(t, withHook.url, "a", { token }));
   }
   assert.deepEqual(claims, ["ann", undefined]);

@@ -94,7 +94,7 @@ type Awaitable<T> = T | PromiseLike<T>;
 export interface Hooks<Context = unknown> {
   /**
    * Decides who may open a document. Return the user and their access, or nothing to refuse the client. Without this
-   * hook, tokens decide, provided that the node has a key to verify them.
+   * hook, the node needs a key to verify tokens, or the `documentsAnonymous` flag, which admits everybody.
    * @example
    * authenticate: ({ cookies }) => sessions.get(cookies.session) // { user: "ann", access: "write" }
    */

@@ -178,7 +178,7 @@ test(
   async (t) => {
     const key = Buffer.from("k".repeat(32));
     const { url, server } = await startDocuments(t, { access: tokenAccess(tokenVerifier({ key })) });
-    const token = await new SignJWT({ documents: "*" })
+    const token = await new SignJWT({ documents: "*", access: "write" })
       .setProtectedHeader({ alg: "HS256" })
       .setIssuedAt("1 minute ago")
       .sign(key);
