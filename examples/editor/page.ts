@@ -8,12 +8,15 @@ import { StarterKit } from "@tiptap/starter-kit";
 import { DocumentClient } from "quorate/documents";
 import type { Grant } from "quorate/node";
 
+import { Drafts } from "./drafts.ts";
 import type { SearchResult } from "./search.ts";
 
 const COLORS = ["#b4235c", "#1d63c4", "#0b7a52", "#8a46c9", "#a85400"];
 const REFRESH_MS = 3000;
 
-const note = new URLSearchParams(location.search).get("note") ?? "welcome";
+const chosen = new URLSearchParams(location.search).get("note");
+const note = chosen ?? "welcome";
+const newNote = Math.random().toString(36).slice(2);
 const content = new DocumentClient({ endpoints: [location.origin], timeoutMs: 10_000 });
 const dialog = find("dialog", HTMLDialogElement);
 const searchBox = find("#words", HTMLInputElement);
@@ -48,8 +51,12 @@ function action(run: () => Promise<void>) {
   return (event: Event) => {
     event.preventDefault();
     $("#error").textContent = "";
-    run().catch((error: Error) => ($("#error").textContent = `That has failed: ${error.message}`));
+    run().catch(showError);
   };
+}
+
+function showError(error: unknown) {
+  $("#error").textContent = `That has failed: ${error instanceof Error ? error.message : String(error)}`;
 }
 
 /** Replaces the items of a list if they have changed, so that it keeps the focus otherwise. */
@@ -59,7 +66,26 @@ function showList<Item>(list: HTMLElement, items: Item[], itemOf: (item: Item) =
   list.replaceChildren(...items.map((item) => element("li", {}, itemOf(item))));
 }
 
-function openEditor({ user, access }: Grant) {
+/** Resolves to the user, or to undefined if nobody is logged in. While the server cannot tell, it keeps asking. */
+async function whoIsLoggedIn(): Promise<Grant | undefined> {
+  for (;;) {
+    const response = await fetch("/api/login").catch(() => undefined);
+    const isAnswered = response !== undefined && (response.ok || response.status === 401);
+    $("#error").textContent = isAnswered ? "" : "The server is not available. Trying again…";
+    if (isAnswered) return response.ok ? response.json() : undefined;
+    await new Promise((resolve) => setTimeout(resolve, REFRESH_MS));
+  }
+}
+
+/** Replaces the start page, whose note was deleted, by the note that has changed last, or else by a new one. */
+async function openAnother({ access }: Grant) {
+  const other = (await call<SearchResult[]>("GET", "/api/notes")).find((each) => each.note !== note);
+  if (other || access === "write") location.replace(`?${new URLSearchParams({ note: other?.note ?? newNote })}`);
+}
+
+function openEditor(grant: Grant) {
+  const { user, access } = grant;
+  const drafts = new Drafts(user);
   const provider = new HocuspocusProvider({
     url: `${location.origin.replace("http", "ws")}/documents`,
     name: note,
@@ -71,18 +97,33 @@ function openEditor({ user, access }: Grant) {
       editor.destroy();
       provider.destroy();
       $("#status").textContent = "Deleted";
+      if (chosen === null) openAnother(grant).catch(showError);
     },
   });
   let [isConnected, isDeleted] = [false, false];
   const showStatus = () => {
     if (isDeleted) return;
-    const connected = provider.hasUnsyncedChanges ? "Saving…" : "Saved";
+    const connected = provider.hasUnsyncedChanges || drafts.hasOthers ? "Saving…" : "Saved";
     $("#status").textContent = isConnected ? (access === "write" ? connected : "Read only") : "Offline";
   };
   provider.on("unsyncedChanges", showStatus).on("status", ({ status }: onStatusParameters) => {
     isConnected = status === WebSocketStatus.Connected;
     showStatus();
   });
+  provider.document.on("update", (update: Uint8Array, origin: unknown) => {
+    try {
+      if (origin !== provider && access === "write") drafts.add(note, update);
+    } catch (error) {
+      // The browser's storage is full. The provider still sends the edit while this page is open.
+      showError(error);
+    }
+  });
+  const sendDrafts = async () => {
+    await drafts.send();
+    showStatus();
+    setTimeout(() => void sendDrafts(), REFRESH_MS);
+  };
+  void sendDrafts();
   const color = COLORS[user.charCodeAt(0) % COLORS.length];
   const editor = new Editor({
     element: $("#editor"),
@@ -143,7 +184,7 @@ async function showVersion(version: number, title: string) {
 
 async function refresh() {
   // While the server is down, the lists stay as they are.
-  await Promise.allSettled([showNotes(), showHistory()]);
+  await Promise.allSettled([showNotes(), grant?.access === "write" && showHistory()]);
   setTimeout(() => void refresh(), REFRESH_MS);
 }
 
@@ -165,11 +206,11 @@ on("#keep", "submit", async () => {
   await showHistory();
 });
 
-const grant = await call<Grant>("GET", "/api/login").catch(() => undefined);
+const grant = await whoIsLoggedIn();
 document.body.className = grant?.access ?? "anonymous";
 if (grant) {
   $("#user").textContent = grant.user;
-  find("#new", HTMLAnchorElement).href = `?note=${Math.random().toString(36).slice(2)}`;
+  find("#new", HTMLAnchorElement).href = `?note=${newNote}`;
   openEditor(grant);
   await refresh();
 }

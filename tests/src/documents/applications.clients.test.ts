@@ -13,7 +13,7 @@ import * as Y from "yjs";
 
 import { InstalledPackage } from "../package/installed-package.ts";
 import { Application } from "./applications.fixture.ts";
-import { useExample } from "./example-editor.fixture.ts";
+import { useExample, useThroughOutages } from "./example-editor.fixture.ts";
 import { moveAndReturn } from "./from-hocuspocus.fixture.ts";
 import { deployWhileTyping } from "./rolling-deployment.fixture.ts";
 
@@ -31,6 +31,13 @@ after(async () => {
 
 test("the example editor", (t) => {
   return useExample(t, new Application(t, installed, "editor", url.replace(/\w+$/, "postgres")));
+});
+
+test("the example editor keeps offline edits, and gets through outages", async (t) => {
+  await db.query("CREATE DATABASE outages");
+  const own = url.replace(/\w+$/, "outages");
+  const pool = new pg.Pool({ connectionString: own });
+  await useThroughOutages(t, new Application(t, installed, "editor", own), pool).finally(() => pool.end());
 });
 
 test("the example editor keeps every letter through twenty deployments that kill its instances", (t) => {

@@ -9,7 +9,8 @@ import { NODE_PORTS, PORT_BASE } from "@quorate/testkit/addresses";
 import { CHROMIUM } from "@quorate/testkit/peers/installed";
 import { run } from "@quorate/testkit/programs";
 import { DEADLINE_MS, until } from "@quorate/testkit/wait";
-import { type Browser, chromium, type Page } from "playwright-core";
+import type { Pool } from "pg";
+import { type Browser, chromium, type Page, type WebSocketRoute } from "playwright-core";
 
 import { COMMAND_MS, ROOT } from "../package/installed-package.ts";
 import type { Application } from "./applications.fixture.ts";
@@ -71,6 +72,7 @@ export async function useExample(t: TestContext, application: Application): Prom
   const guest = await open("guest", 2);
   await t.test("a reader at a third node finds the note by a word", async () => {
     await guest.getByText("Read only").waitFor();
+    assert.equal((await guest.request.get(`http://${host}:3002/documents/welcome?as=versions`)).status(), 403);
     await guest.fill("#words", "ferries");
     await guest.locator("#notes mark", { hasText: "ferry" }).waitFor();
   });
@@ -111,6 +113,73 @@ export async function useExample(t: TestContext, application: Application): Prom
     await ann.click("#logout");
     await other.getByText("Log in").waitFor();
     assert.equal((await fetch(`http://${host}:3002/documents/welcome?as=text`)).status, 401);
+  });
+}
+
+/** Takes one browser through outages of its connection, its login and the database. */
+export async function useThroughOutages(t: TestContext, application: Application, db: Pool): Promise<void> {
+  await buildExample(application);
+  await application.start("app", [process.execPath, "server.ts"], { PORT: "3000" });
+  const [browser, url] = [await launchBrowser(t), `http://${application.host}:3000`];
+  const [ann, bob] = [
+    await logIn(browser, `${url}/?note=outages`, "ann"),
+    await logIn(browser, `${url}/?note=outages`, "bob"),
+  ];
+  const reachesBob = (text: string) =>
+    until(`Bob sees ${text}`, async () => (await bob.evaluate<string>(TEXT)).includes(text));
+  /** Opens the note, cuts off its WebSocket and its requests for documents, and types. Returns what ends the outage. */
+  const typeOffline = async (text: string): Promise<() => void> => {
+    let isOffline = false;
+    const sockets: WebSocketRoute[] = [];
+    await ann.routeWebSocket(/documents/, (socket) => {
+      if (isOffline) return socket.close();
+      socket.connectToServer();
+      return void sockets.push(socket);
+    });
+    await ann.route("**/documents/**", (route) => (isOffline ? route.abort() : route.continue()));
+    await ann.goto(`${url}/?note=outages`);
+    await ann.click("#editor [contenteditable=true] p");
+    isOffline = true;
+    for (const socket of sockets) await socket.close();
+    await ann.locator("#status", { hasText: "Offline" }).waitFor();
+    await ann.keyboard.type(text);
+    return () => (isOffline = false);
+  };
+
+  await t.test("what was typed offline arrives after the user has opened a new note", async () => {
+    const goOnline = await typeOffline("before New");
+    await ann.click("#new");
+    await ann.waitForURL((address) => !address.search.includes("outages"));
+    goOnline();
+    await reachesBob("before New");
+    await ann.getByText("Saved").waitFor();
+  });
+  await t.test("what was typed offline arrives after the user has had to log in again", async () => {
+    const goOnline = await typeOffline("before the login");
+    await db.query("DELETE FROM logins WHERE name = 'ann'");
+    goOnline();
+    await ann.fill("#login [name=name]", "ann");
+    await ann.fill("#login [name=password]", "ann");
+    await ann.getByText("Log in").click();
+    await reachesBob("before the login");
+    await until(async () => (await ann.evaluate("localStorage.length")) === 0);
+  });
+  await t.test("a failing database is not taken for an ended login", async () => {
+    await db.query("ALTER TABLE logins RENAME TO unavailable");
+    await ann.reload();
+    await ann.getByText("The server is not available").waitFor();
+    assert.equal(await ann.isVisible("#login"), false);
+    await db.query("ALTER TABLE unavailable RENAME TO logins");
+    await ann.getByText("Saved").waitFor();
+  });
+  await t.test("once the first note is deleted, the start page leads to another", async () => {
+    await ann.goto(url);
+    await ann.locator("#editor h1").waitFor();
+    await ann.on("dialog", (dialog) => void dialog.accept()).click("#delete");
+    await ann.waitForURL(/note=/);
+    await bob.goto(url);
+    await bob.waitForURL(/note=/);
+    await bob.locator("#editor h1").waitFor();
   });
 }
 
