@@ -113,6 +113,23 @@ test("closing without a cluster warns of unstored edits, and does not wait if th
   assert.deepEqual(lines, ["document notes: it was closed before the cluster had stored all edits"]);
 });
 
+test("close rejects if edits would be lost, but not if the storage keeps them", async () => {
+  const closed = (more: object): Promise<void> => {
+    const doc = new Doc({ client: 1 });
+    const notes = new SharedDocument({ endpoints, name: "notes", doc, logger: collecting([]), ...more });
+    doc.root("text", SharedText).insert(0, "unsent");
+    return notes.close({ timeoutMs: 1 });
+  };
+  await assert.rejects(closed({}), { code: "unavailable", outcome: "unknown" });
+  const storageWith = (add: () => Promise<void>) => ({
+    open: () => Promise.resolve({ load: () => Promise.resolve(undefined), add, close() {} }),
+  });
+  await closed({ storage: storageWith(() => Promise.resolve()) });
+  await assert.rejects(closed({ storage: storageWith(() => Promise.reject(new Error("full"))) }), {
+    code: "unavailable",
+  });
+});
+
 test("a token function that keeps failing is logged once", async (t) => {
   const { url } = await startDocuments(t);
   const lines: string[] = [];

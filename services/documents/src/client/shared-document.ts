@@ -3,7 +3,7 @@
  * edited at any time. Edits that the cluster has not stored yet are sent as soon as there is a connection.
  */
 
-import { atMost, type CloseOptions, closeTimeout, detached, notify } from "@quorate/calls";
+import { atMost, type CloseOptions, closeTimeout, detached, notify, QuorateError } from "@quorate/calls";
 import {
   bytes,
   checkFunction,
@@ -23,6 +23,7 @@ import {
   AUTH,
   awarenessMessage,
   concat,
+  DELETED,
   isEmptyUpdate,
   MESSAGE,
   STATELESS_UNITS,
@@ -227,9 +228,10 @@ export class SharedDocument {
 
   /**
    * Waits until the cluster has stored the edits so far, and closes the connection. Later edits are not sent.
-   * @param options - `timeoutMs` is 10 s by default. Edits that the cluster has not stored by then are lost, unless the
-   *   `storage` option keeps them. {@link isStored} then stays false, and a warning is logged.
-   * @throws TypeError or RangeError for an invalid option. A cluster that does not answer is no error.
+   * @param options - `timeoutMs` is 10 s by default. With 0, the call gives up the edits that are not stored yet.
+   * @throws QuorateError `unavailable` if the cluster has not confirmed all edits in time, or `refused`. It may have
+   *   stored some of them, and the replica still has all, so a new `SharedDocument` can send them. The connection is
+   *   closed in any case. It is no error if the `storage` option keeps the edits, or if the document was deleted.
    * @example
    * await shared.close({ timeoutMs: 5000 });
    */
@@ -259,7 +261,13 @@ export class SharedDocument {
     this.current = "closed";
     this.link.close();
     detached(() => this.copy?.close());
-    if (this.isEdited && !this.isStored) this.warn("it was closed before the cluster had stored all edits");
+    if (!this.isEdited || this.isStored) return;
+    const problem = "it was closed before the cluster had stored all edits";
+    const isKept = this.copy !== undefined && this.storageFault === "";
+    if (timeoutMs === 0 || isKept || this.refusal === DELETED) return this.warn(problem);
+    const [code, cause] =
+      this.refusal === "" ? (["unavailable", ""] as const) : (["refused", `: ${this.refusal}`] as const);
+    throw new QuorateError(code, `document ${this.options.name}: ${problem}${cause}`, "unknown");
   }
 
   /** Waits for the local storage. Opening it leads to further calls, which store the early edits. */
