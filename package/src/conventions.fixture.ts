@@ -197,6 +197,10 @@ const OBJECTS: Readonly<Record<string, Row<unknown>>> = {
       delete: (documents, options) => documents.delete("a", options),
       replace: (documents, options) => documents.replace("a", {}, options),
       revoke: (documents, options) => documents.revoke("ada", options),
+      async moveTo(documents, options) {
+        await using target = await OPENERS["Documents.start"]({});
+        await documents.moveTo(target, options);
+      },
     },
     promptCalls: {
       users: (documents, options) => documents.users("a", options),

@@ -36,6 +36,7 @@ type LoadingCallOptions = CallOptions & {
 const LOADING_OPTIONS: OptionNames<LoadingCallOptions> = { signal: true, timeoutMs: true, context: true };
 /** Pause before a call asks again whether the log can be reached. */
 const RETRY_MS = 100;
+const MOVE_MS = 3_600_000;
 /** The longest name of a document or a user. */
 const NAME_UNITS = 500;
 
@@ -320,6 +321,24 @@ export class Documents {
   }
 
   /**
+   * Copies all documents, deletions and revocations into another log, to change between a `database` and a `dataDir`.
+   * Versions are not copied. No editor may use either log until the call has resolved.
+   * @param options - `timeoutMs` is an hour by default.
+   * @throws QuorateError `unavailable` if one of the logs cannot be reached, or `refused` if the target has no room for
+   *   a document. The copy may be incomplete then, and it is safe to call again.
+   * @example
+   * await using target = await Documents.start({ dataDir: "data", authenticate });
+   * await documents.moveTo(target);
+   */
+  async moveTo(target: Documents, options: CallOptions = {}): Promise<void> {
+    if (!(target instanceof Documents) || target === this) throw new TypeError("moveTo needs another Documents");
+    checkCall(options, CALL_OPTIONS);
+    target.checkRunning();
+    const limits = { ...options, timeoutMs: options.timeoutMs ?? MOVE_MS };
+    await this.call(limits, (_administration, mayWrite) => this.server.moveTo(target.server, mayWrite));
+  }
+
+  /**
    * Returns the `host:port` of one of the node's own ports: `http`, for `quorate status` and `quorate documents`, or
    * `peer`.
    * @throws RangeError with a `database`, because such an instance has no ports.
@@ -363,7 +382,7 @@ export class Documents {
    */
   private call<T>(
     options: LoadingCallOptions = {},
-    work: (administration: DocumentServer["administration"]) => Promise<Answer<T>>,
+    work: (administration: DocumentServer["administration"], mayWrite: () => boolean) => Promise<Answer<T>>,
     names: OptionNames<CallOptions> = CALL_OPTIONS,
   ): Promise<T> {
     return new Promise((resolve, reject) => {
@@ -380,6 +399,7 @@ export class Documents {
         if (!call.isWaiting) return;
         const answer = await work(
           this.server.administration.guardedBy(mayWrite, options.context, () => call.isWaiting),
+          mayWrite,
         );
         if (answer.type === "done") return call.resolve(answer.value);
         if (answer.type === "refused") throw new QuorateError("refused", answer.reason);

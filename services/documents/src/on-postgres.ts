@@ -14,7 +14,7 @@ import { applicationOf } from "./application.ts";
 import { DocumentServer } from "./gateway/server.ts";
 import { checkAllowed, combinationOf } from "./hooks/allowed-hooks.ts";
 import type { Hooks } from "./hooks/hooks.ts";
-import { allowedHooksIn, EXCHANGE_MS, exchangeWith, fetchFrom, saveTo } from "./log/postgres-exchange.ts";
+import { allowedHooksIn, EXCHANGE_MS, exchangeWith, fetchFrom, namesIn, saveTo } from "./log/postgres-exchange.ts";
 import { DOCUMENT_TABLES, SCHEMA } from "./log/postgres-tables.ts";
 import { DOCUMENT_BYTES, TableLog } from "./log/table-log.ts";
 import type { TableCall } from "./log/table.ts";
@@ -68,6 +68,7 @@ export class PostgresDocuments {
       documents,
       log,
       peers: log.peers,
+      names: () => namesIn(database),
       clock,
       atEnd: (write) => void clock.soon(write),
       onHookFailure: (hook, error) => warnings.warn("application", `the hook ${hook} has failed`, error),

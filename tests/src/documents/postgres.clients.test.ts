@@ -6,7 +6,7 @@ import { after, before, test, type TestContext } from "node:test";
 
 import { DOCUMENT_TABLES } from "@quorate/documents/tables";
 import { partStatements } from "@quorate/postgres";
-import { atEnd } from "@quorate/testkit/cleanup";
+import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { TcpProxy } from "@quorate/testkit/proxy";
@@ -18,7 +18,7 @@ import * as Y from "yjs";
 
 import { blocksOf } from "../package/documented-code.ts";
 import { runBlock } from "../package/run-block.ts";
-import { startInstance } from "./instance.fixture.ts";
+import { type Instance, keyFlags, startInstance, tokenOf } from "./instance.fixture.ts";
 import { testOneLog } from "./one-log.fixture.ts";
 
 /** Killing a process loses no unsynced writes, and syncing all files after a crash takes long. */
@@ -129,7 +129,7 @@ test("the guide's change hook, added later, empties the row of a deleted documen
         exported.add(change.document);
       },
     });
-  await runBlock(saving!, { pool, Documents: { start } });
+  await runBlock(saving!, { pool, authenticate: undefined, Documents: { start } });
   await until(() => exported.size === 3);
   const { rows } = await pool.query(
     "SELECT name, encode(data, 'escape') ~ 'secret|legacy' AS filled FROM pages ORDER BY name",
@@ -167,6 +167,64 @@ test("the guide's deletion in a script leaves no row, even if the row went first
   for (const name of ["notes", "untouched"])
     await runBlock(guide("database", "Delete a document")[0]!.replaceAll("notes", name), { documents, pool });
   assert.deepEqual([await app.documents.undelivered(), await sql("SELECT name FROM documents")], [[], undefined]);
+});
+
+test("a move to a disk and back keeps documents, schemas, deletions and revocations", async (t) => {
+  const { database, pool, sql, compacted } = await legacyDatabase(t);
+  const [hooks, dataDir] = [{ ...postgresHooks(pool), flags: keyFlags(t) }, temporaryDirectory(t)];
+  const first = await startInstance(t, { database, ...hooks });
+  const away = await first.open("deleted", { token: tokenOf("ann") });
+  await away.type("secret");
+  away.close();
+  await first.documents.delete("deleted");
+  await sql("DELETE FROM documents WHERE name = 'deleted'");
+  await compacted();
+  await first.content.write("notes", { text: "edited" }, { schema: 2 });
+  await first.documents.revoke("eve");
+  await first.documents.close();
+
+  const check = async ({ content, open }: Instance): Promise<void> => {
+    assert.deepEqual([await content.text("notes"), await content.text("deleted")], ["edited", undefined]);
+    await assert.rejects(content.write("notes", {}, { schema: 1 }), /schema 2/);
+    await assert.rejects(open("deleted", { token: tokenOf("ann") }), /document-deleted/);
+    await assert.rejects(open("notes", { token: tokenOf("eve") }), /revoked/);
+  };
+  const script = guide("database", "Move between PostgreSQL and disks")[0]!.replace('"data"', JSON.stringify(dataDir));
+  // A move may be repeated.
+  for (const _ of [1, 2]) await runBlock(script, { Documents, pool, postgresHooks, authenticate: () => undefined });
+  const onDisk = await startInstance(t, { dataDir, ...hooks });
+  await check(onDisk);
+
+  await sql("DROP SCHEMA quorate_documents CASCADE; TRUNCATE public.documents");
+  const back = await startInstance(t, { database, ...hooks });
+  await onDisk.documents.moveTo(back.documents);
+  await check(back);
+  await back.content.write("deleted", { text: "new" });
+  await (await back.open("deleted", { doc: away.doc, token: tokenOf("ann") })).shows("new");
+  assert.equal(await back.content.text("deleted"), "new");
+});
+
+test("no statement's text has a document's name, content, user or context", async (t) => {
+  const { database, compacted } = await legacyDatabase(t);
+  const name = new URL(database).pathname.slice(1);
+  // This logs what tracing records: each statement's text, but not its parameters.
+  await postgres.sql(
+    `ALTER DATABASE ${name} SET log_statement = 'all'; ALTER DATABASE ${name} SET log_parameter_max_length = 0`,
+  );
+  const logged = new pg.Pool({ connectionString: database });
+  atEnd(t, () => logged.end());
+  const { documents } = await startInstance(t, { database, ...postgresHooks(logged) });
+  const [secret, start] = ["confidential".repeat(3), postgres.log.length];
+  await documents.content(secret, { secret }).write(secret, { text: secret });
+  await documents.keep(secret, secret);
+  await documents.revoke(secret);
+  await documents.delete(secret);
+  await compacted();
+  const log = postgres.log.slice(start);
+  for (const statement of ["exchange(", 'INSERT INTO "documents"']) assert.ok(log.includes(statement), statement);
+  // Base64 has three forms of a text, depending on its offset.
+  const encoded = [0, 1, 2].map((offset) => Buffer.from(secret.slice(offset, offset + 12)).toBase64());
+  for (const form of [secret, Buffer.from(secret).toHex(), ...encoded]) assert.ok(!log.includes(form), form);
 });
 
 test("the guide's statements retire a hook beside a running instance, and allow a rollback in between", async (t) => {

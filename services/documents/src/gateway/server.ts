@@ -20,10 +20,11 @@ import { ContentRequests } from "../requests/content-requests.ts";
 import { answerOverHttp, type RouteOptions } from "../requests/route.ts";
 import type { Peers } from "../rooms/peer-link.ts";
 import { type DocumentsSettings } from "../settings.ts";
+import { move, type MoveEnd } from "../storage/moving.ts";
 import { CLOSE } from "../wire/channel.ts";
 import { roomOf } from "../wire/room-url.ts";
 import type { Credentials } from "./access.ts";
-import type { Administration } from "./administration.ts";
+import type { Administration, Answer } from "./administration.ts";
 import { type Handshake, nameFault } from "./connection.ts";
 import { DocumentGateway, type GatewayOptions } from "./gateway.ts";
 import { Inquiries } from "./inquiries.ts";
@@ -33,6 +34,8 @@ export interface DocumentServerOptions
   extends Application, Pick<GatewayOptions, "log" | "documents" | "clock" | "atEnd" | "onHookFailure"> {
   readonly settings: DocumentsSettings;
   readonly peers: Peers;
+  /** Lists all documents in the log. It is needed if the store holds only those that are in use. */
+  readonly names?: MoveEnd["names"];
   /** Where the metrics go, if anybody can read them. */
   readonly registry?: Registry;
   /** Memory limit for partly received messages, across all clients. Default: 256 MiB. */
@@ -64,6 +67,7 @@ export class DocumentServer {
   private readonly clients = new Set<ClientSocket>();
   private readonly gateway: DocumentGateway;
   private readonly route: RouteOptions;
+  private readonly moveEnd: MoveEnd;
   private readonly metrics: DocumentMetrics | undefined;
   private readonly stopPinging: () => void;
   private isClosing = false;
@@ -96,6 +100,8 @@ export class DocumentServer {
       tell,
     });
     this.gateway = gateway;
+    const { names = () => Promise.resolve([...documents.documents.keys()]) } = options;
+    this.moveEnd = { gateway, documents, names };
     this.inquiries = new Inquiries({ gateway, clock, peers: () => peers.all(), tell, randomId });
     this.administration = this.gateway.administration;
     const requests = new ContentRequests(documents, this.gateway);
@@ -166,6 +172,11 @@ export class DocumentServer {
    */
   trusted(user?: string, context?: unknown): Send {
     return this.route.requests.trusted(user, contextText(context));
+  }
+
+  /** Copies the documents, deletions and revocations into another server's log, for as long as `mayWrite` holds. */
+  moveTo(target: DocumentServer, mayWrite: () => boolean): Promise<Answer<undefined>> {
+    return move(this.moveEnd, target.moveEnd, mayWrite);
   }
 
   /** Sends a stateless message to all clients of a document. */

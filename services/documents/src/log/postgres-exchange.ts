@@ -78,6 +78,15 @@ export async function allowedHooksIn(database: Database, hooks: string): Promise
   return JSON.parse((await call(database, { hooks }, { effect: "none" }))!) as string[];
 }
 
+/** Lists all documents in the tables, deleted ones included. @throws as {@link exchangeWith} does. */
+export async function namesIn(database: Database): Promise<readonly string[]> {
+  const names = `SELECT name FROM ${SCHEMA}.log UNION SELECT name FROM ${SCHEMA}.snapshots`;
+  const statement = `SELECT to_json(ARRAY(SELECT encode(name, 'base64') FROM (${names}) names))`;
+  const answer = await database.query(statement, { effect: "none", timeoutMs: TRANSFER_MS });
+  // The cast is safe, because the statement returns an array of texts.
+  return (JSON.parse(answer!) as string[]).map(nameOf);
+}
+
 /**
  * Sends a request only once, so that it gets all of the time, and the other documents have their turns before a retry.
  */

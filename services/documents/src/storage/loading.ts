@@ -36,7 +36,7 @@ export type OnLoaded = (failure: LoadFailure | undefined) => void;
 
 const NOT_LOADED: LoadFailure = { type: "failed", reason: "the document could not be loaded" };
 /** An update without structs and without deletions. */
-const NO_CONTENT = Uint8Array.of(0, 0);
+export const NO_CONTENT: Uint8Array = Uint8Array.of(0, 0);
 
 export class Loading {
   private readonly options: LoadingOptions;
