@@ -130,6 +130,21 @@ test("close rejects if edits would be lost, but not if the storage keeps them", 
   });
 });
 
+test("close resolves if the edits were stored before the client lost its access", async (t) => {
+  let isAdmitted = true;
+  const { url, server } = await startDocuments(t, {
+    hooks: { authenticate: () => (isAdmitted ? { user: "ann", access: "write" } : undefined) },
+  });
+  const doc = new Doc({ client: 1 });
+  const notes = new SharedDocument({ endpoints: [url], name: "notes", doc, logger: collecting([]) });
+  doc.root("text", SharedText).insert(0, "stored");
+  await until(() => notes.isStored);
+  isAdmitted = false;
+  await server.administration.revoke("ann");
+  await until(() => notes.status === "refused");
+  await assert.doesNotReject(notes.close());
+});
+
 test("a token function that keeps failing is logged once", async (t) => {
   const { url } = await startDocuments(t);
   const lines: string[] = [];

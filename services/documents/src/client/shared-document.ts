@@ -115,7 +115,7 @@ export class SharedDocument {
   private reported: string;
   /** The problem that was logged last, so that one that persists is logged only once. */
   private logged = "";
-  /** Whether the replica has had local edits. Without any, `close` has nothing to wait for. */
+  /** Whether the replica has local edits that were not acknowledged. Without any, `close` has nothing to wait for. */
   private isEdited = false;
   /** The running calls of the local storage. */
   private readonly storing = new Set<Promise<unknown>>();
@@ -400,6 +400,7 @@ export class SharedDocument {
   private onStored(isStored: boolean): void {
     if (!isStored) this.refusal = "the cluster does not accept edits from this client";
     this.sync.onAnswer();
+    if (this.isStored) this.isEdited = false;
     this.report();
   }
 
