@@ -214,13 +214,13 @@ test("no statement's text has a document's name, content, user or context", asyn
   const logged = new pg.Pool({ connectionString: database });
   atEnd(t, () => logged.end());
   const { documents } = await startInstance(t, { database, ...postgresHooks(logged) });
-  const [secret, start] = ["confidential".repeat(3), postgres.log.length];
+  const secret = "confidential".repeat(3);
   await documents.content(secret, { secret }).write(secret, { text: secret });
   await documents.keep(secret, secret);
   await documents.revoke(secret);
   await documents.delete(secret);
   await compacted();
-  const log = postgres.log.slice(start);
+  const { log } = postgres;
   for (const statement of ["exchange(", 'INSERT INTO "documents"']) assert.ok(log.includes(statement), statement);
   // Base64 has three forms of a text, depending on its offset.
   const encoded = [0, 1, 2].map((offset) => Buffer.from(secret.slice(offset, offset + 12)).toBase64());
