@@ -9,6 +9,7 @@ import { createHash } from "node:crypto";
 import { buffer } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 
+import { defaultTokenFile, readOperatorToken } from "@quorate/http";
 import { Cluster, NAMES } from "@quorate/testkit/cluster";
 import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
 import { CHROMIUM } from "@quorate/testkit/peers/installed";
@@ -131,6 +132,26 @@ test("znodes are listed by their ACLs, and a login shows more", async () => {
   await button("Sign out").click();
   await page.getByText("does not allow reading").waitFor();
   assert.equal(await page.getByText("of ann").count(), 0);
+});
+
+test("signing out forgets the operator token together with a user's login", async () => {
+  await link("Znodes").click();
+  await button("Sign in").click();
+  await signIn("ann", "ä");
+  await link("Overview").click();
+  await page.getByLabel("Operator token").fill(readOperatorToken(defaultTokenFile()));
+  await page.keyboard.press("Enter");
+  await page.getByText("Signed in as ann (zookeeper), with an operator token").waitFor();
+  await button("Remove").and(page.locator(":enabled")).waitFor();
+  await checkLooks("signed-in");
+  await link("Znodes").click();
+  await button("Sign out").click();
+  const trial = page.waitForRequest(/\/members\/remove$/);
+  await link("Overview").click();
+  assert.equal((await trial).headers()["quorate-operator-token"], undefined);
+  assert.equal(await page.getByLabel("Operator token").inputValue(), "");
+  assert.ok(await button("Remove").isDisabled());
+  assert.equal(await page.getByText("Signed in").count(), 0);
 });
 
 test("jobs have their last run and their next due time", async () => {

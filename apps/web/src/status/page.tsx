@@ -1,6 +1,6 @@
 /** A node's status page. It turns grey when the node stops answering, because its content may then be out of date. */
 
-import { type ComponentChildren, render } from "preact";
+import { type ComponentChildren, Fragment, render } from "preact";
 import { useState } from "preact/hooks";
 
 import { Actions } from "./actions.tsx";
@@ -15,10 +15,17 @@ import { Members } from "./members.tsx";
 import { Monitor } from "./monitor.ts";
 import type { ClusterStatus } from "./reports.ts";
 import { Services } from "./services.tsx";
+import { SignOut } from "./sign-in.tsx";
 import { explanationOf, hasLocks, isEtcd, isStore, healthOf } from "./summary.ts";
 
 function Page({ monitor }: { readonly monitor: Monitor }): ComponentChildren {
   const credentials = useState(NO_CREDENTIALS);
+  // Signing out builds the content anew, so that no form keeps a secret, and no view keeps what it has read.
+  const [signOuts, setSignOuts] = useState(0);
+  const signOut = (): void => {
+    credentials[1](NO_CREDENTIALS);
+    setSignOuts(signOuts + 1);
+  };
   const { cluster, isStale, groups } = monitor;
   if (cluster === undefined) return <p>{isStale ? "This node does not answer." : "Loading…"}</p>;
   const { answeredBy, clusterId, version, members } = cluster;
@@ -64,7 +71,8 @@ function Page({ monitor }: { readonly monitor: Monitor }): ComponentChildren {
             </a>
           ))}
         </nav>
-        {contentOf(place, monitor, cluster)}
+        <SignOut onSignOut={signOut} />
+        <Fragment key={signOuts}>{contentOf(place, monitor, cluster)}</Fragment>
         <p class="unseen" role="status">
           {monitor.announcement}
         </p>

@@ -13,15 +13,28 @@ interface AccessProps {
   readonly refusal: Refusal | undefined;
 }
 
-/**
- * Shows the name under which the reader is signed in to a replication group. If the node refused a request, shows the
- * form for the missing credentials.
- */
+/** Shows every credential that the page holds, on every tab, with the one button that forgets them all. */
+export function SignOut({ onSignOut }: { readonly onSignOut: () => void }): ComponentChildren {
+  const [{ logins, operatorToken }] = useContext(SignedIn);
+  const labels = Object.entries(logins).flatMap(([group, login]) => (login ? [`${login.label} (${group})`] : []));
+  if (operatorToken !== "") labels.push("with an operator token");
+  if (labels.length === 0) return undefined;
+  return (
+    <p class="control row hint">
+      {`Signed in ${labels.join(", ")}`}
+      <button type="button" onClick={onSignOut}>
+        Sign out
+      </button>
+    </p>
+  );
+}
+
+/** Offers to sign in to a replication group. If the node refused a request, shows the form for what is missing. */
 export function Access({ group, refusal }: AccessProps): ComponentChildren {
   const [credentials, change] = useContext(SignedIn);
   const [isOpen, setOpen] = useState(false);
   const login = credentials.logins[group];
-  const use = (next: Login | undefined): void => {
+  const use = (next: Login): void => {
     setOpen(false);
     change({ ...credentials, logins: { ...credentials.logins, [group]: next } });
   };
@@ -32,19 +45,13 @@ export function Access({ group, refusal }: AccessProps): ComponentChildren {
   const isAsked = login === undefined && refusal?.code === "login" && isEtcd(group);
   return (
     <>
-      <p class="control row hint">
-        {login !== undefined && `Signed in ${login.label}`}
-        {login !== undefined && (
-          <button type="button" onClick={() => use(undefined)}>
-            Sign out
-          </button>
-        )}
-        {isOffered && (
+      {isOffered && (
+        <p class="control row hint">
           <button type="button" onClick={() => setOpen(!isOpen)}>
             {isOpen ? "Cancel" : "Sign in"}
           </button>
-        )}
-      </p>
+        </p>
+      )}
       {isAsked ? <p>Authentication is enabled. Sign in as a user of {group}.</p> : <Refused refusal={refusal} />}
       {(isOpen || isDenied) && <LoginForm group={group} onLogin={use} />}
     </>
@@ -93,6 +100,8 @@ function LoginForm({ group, onLogin }: LoginFormProps): ComponentChildren {
   const [refusal, setRefusal] = useState<Refusal>();
   const onSubmit = async (form: HTMLFormElement): Promise<void> => {
     const answer = await logIn(group, form, headers);
+    // The reader may have signed out meanwhile, and `onLogin` would bring the earlier credentials back.
+    if (!form.isConnected) return;
     setRefusal(answer.refusal);
     if (answer.refusal === undefined) onLogin(answer.value);
   };
