@@ -26,9 +26,11 @@ secretMounts: []
 operatorTokenSecret: ""
 
 tls:
-  # Encrypts all connections. Choose this at installation, because members with and without TLS cannot talk to each
-  # other.
-  enabled: false
+  # `enabled` decides whether all connections are encrypted. Without it, a new cluster uses TLS, and an installed one
+  # keeps what it has, because members with and without TLS cannot talk to each other. With `enabled: false`, whoever
+  # reaches a pod can read and change all data.
+  # enabled: true
+
   # Whether clients need a certificate, too.
   clientCertAuth: true
   # Names of your own Secrets with `tls.crt`, `tls.key` and `ca.crt`, as cert-manager writes them. Give both or neither.

@@ -47,12 +47,27 @@ labels:
 {{- end -}}
 {{- end }}
 
+{{/* The configuration file of the installed release. It is empty before the installation, and under `helm template`. */}}
+{{- define "quorate.installedSettings" -}}
+{{ dig "data" "node.json" "" (lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-files" (include "quorate.name" .))) }}
+{{- end }}
+
+{{/* "true" if the cluster uses TLS, and otherwise empty. Without `tls.enabled`, an installed release keeps what it has. */}}
+{{- define "quorate.tls" -}}
+{{- if hasKey .Values.tls "enabled" -}}
+  {{- if .Values.tls.enabled }}true{{ end -}}
+{{- else -}}
+  {{- $installed := include "quorate.installedSettings" . -}}
+  {{- if or (not $installed) (hasKey (fromJson $installed) "certFile") }}true{{ end -}}
+{{- end -}}
+{{- end }}
+
 {{/* The ports for clients, by name. Chubby and documents use the HTTP port. */}}
 {{- define "quorate.clientPorts" -}}
 http: 7500
 etcd: 7502
 {{- if has "zookeeper" .Values.services }}
-zookeeper: {{ .Values.tls.enabled | ternary 7508 7503 }}
+zookeeper: {{ include "quorate.tls" . | empty | ternary 7503 7508 }}
 {{- end }}
 {{- end }}
 
@@ -73,7 +88,7 @@ zookeeper: {{ .Values.tls.enabled | ternary 7508 7503 }}
 {{- $own := dict "services" (prepend .Values.services "etcd" | uniq | join ",") "rejoin" true -}}
 {{/* The kubelet has no client certificate, so the probes use a port that serves only health checks and metrics. */}}
 {{- $_ := set $own "etcdMetricsUrls" "http://0.0.0.0:2381" -}}
-{{- if .Values.tls.enabled -}}
+{{- if include "quorate.tls" . -}}
   {{- range $file, $names := dict "tls.crt" (list "certFile" "peerCertFile") "tls.key" (list "keyFile" "peerKeyFile") "ca.crt" (list "trustedCaFile" "peerTrustedCaFile") -}}
     {{- range $names }}{{ $_ := set $own . (printf "/etc/quorate/tls/%s" $file) }}{{ end -}}
   {{- end -}}

@@ -44,7 +44,7 @@ spec:
               args:
                 - --endpoints={{ include "quorate.addresses" (list . 7500) }}
                 - --operator-token-file=/etc/quorate/operator/operator-token
-                {{- if .Values.tls.enabled }}
+                {{- if include "quorate.tls" . }}
                 - --cacert=/etc/quorate/tls/ca.crt
                 - --cert=/etc/quorate/tls/tls.crt
                 - --key=/etc/quorate/tls/tls.key
@@ -56,7 +56,7 @@ spec:
                 - { name: backups, mountPath: /backups }
                 - { name: chart, mountPath: /etc/quorate/chart }
                 - { name: operator, mountPath: /etc/quorate/operator }
-                {{- if .Values.tls.enabled }}
+                {{- if include "quorate.tls" . }}
                 - { name: tls, mountPath: /etc/quorate/tls }
                 {{- end }}
           {{- with $backup.upload }}
@@ -70,7 +70,7 @@ spec:
               persistentVolumeClaim: { claimName: {{ $backup.claimName | default (printf "%s-backups" $name) | quote }} }
             - { name: chart, configMap: { name: {{ $name }}-files } }
             - {{ include "quorate.secretVolume" (list "operator" (include "quorate.tokenSecret" .)) }}
-            {{- if .Values.tls.enabled }}
+            {{- if include "quorate.tls" . }}
             - {{ include "quorate.secretVolume" (list "tls" (include "quorate.clientSecret" .)) }}
             {{- end }}
 {{- end }}

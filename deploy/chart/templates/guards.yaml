@@ -9,10 +9,14 @@
 {{- fail (printf "%s cannot shrink to %d members (see the pod %s-%d and its claim %s): %s" $name $members $name $members $claim $why) }}
 {{- end }}
 
+{{- $settings := include "quorate.installedSettings" . }}
+{{- /* Releases that are rendered without the API server supply their own operator token, and may be running without TLS. */}}
+{{- if and .Values.operatorTokenSecret (not (or $settings .Values.tls.memberSecret (hasKey .Values.tls "enabled"))) }}
+{{- fail "with operatorTokenSecret, also set tls.enabled, because Argo CD and helm template cannot see whether the cluster already runs without TLS: true for a new cluster, or false to keep one that has none" }}
+{{- end }}
+
 {{- if gt (dig "status" "readyReplicas" 0 $running | int) 0 }}
-{{- $files := lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-files" $name) }}
-{{- $settings := dig "data" "node.json" "" $files }}
-{{- if and $settings (ne (hasKey (fromJson $settings) "certFile") .Values.tls.enabled) }}
+{{- if and $settings (eq (hasKey (fromJson $settings) "certFile") (include "quorate.tls" . | empty)) }}
 {{- fail "tls.enabled cannot change while the cluster runs, because the first restarted member could not reach the others: keep the value, or uninstall the release (which keeps the data) and install it again" }}
 {{- end }}
 {{- end }}

@@ -81,7 +81,7 @@ spec:
             - { name: data, mountPath: /var/lib/quorate }
             - { name: chart, mountPath: /etc/quorate/chart }
             - { name: operator, mountPath: /etc/quorate/operator }
-            {{- if .Values.tls.enabled }}
+            {{- if include "quorate.tls" . }}
             - { name: tls, mountPath: /etc/quorate/tls }
             {{- end }}
             {{- range $index, $secret := .Values.secretMounts }}
@@ -100,7 +100,7 @@ spec:
       volumes:
         - { name: chart, configMap: { name: {{ $name }}-files } }
         - {{ include "quorate.secretVolume" (list "operator" (include "quorate.tokenSecret" .)) }}
-        {{- if .Values.tls.enabled }}
+        {{- if include "quorate.tls" . }}
         - {{ include "quorate.secretVolume" (list "tls" (include "quorate.memberSecret" .)) }}
         {{- end }}
         {{- range $index, $secret := .Values.secretMounts }}

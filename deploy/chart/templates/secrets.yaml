@@ -13,11 +13,11 @@ data:
 {{- if ne (empty .Values.tls.memberSecret) (empty .Values.tls.clientSecret) }}
 {{- fail "give both tls.memberSecret and tls.clientSecret, because one authority must sign both certificates" }}
 {{- end }}
-{{- if and .Values.tls.memberSecret (not .Values.tls.enabled) }}
+{{- if and .Values.tls.memberSecret (not (include "quorate.tls" .)) }}
 {{- fail "tls.memberSecret has no effect without TLS: set tls.enabled=true" }}
 {{- end }}
 
-{{- if and .Values.tls.enabled (not .Values.tls.memberSecret) }}
+{{- if and (include "quorate.tls" .) (not .Values.tls.memberSecret) }}
 {{- $saved := (lookup "v1" "Secret" .Release.Namespace (printf "%s-ca" $name)).data }}
 {{- $ca := "" }}
 {{- if $saved }}

@@ -15,11 +15,11 @@ import { NodeProcess } from "@quorate/testkit/node-process";
 import { until } from "@quorate/testkit/wait";
 
 import { ControlPlane, LONG_MS } from "../etcd/kubernetes/control-plane.ts";
-import { helm, upgrade } from "./helm.ts";
+import { CHART, helm, upgrade } from "./helm.ts";
 import { Kubelet } from "./kubelet.ts";
 import { find, type KubernetesObject, type PodSpec } from "./objects.ts";
 
-const VALUES = "tls.enabled=true,services={zookeeper},backup.enabled=true,backup.keep=2,admissionPolicy=true";
+const VALUES = "services={zookeeper},backup.enabled=true,backup.keep=2,admissionPolicy=true";
 const TLS = ["ca.crt", "tls.crt", "tls.key"].map((file, at) => {
   return `--${["cacert", "cert", "key"][at]}=/etc/quorate/tls/${file}`;
 });
@@ -110,6 +110,7 @@ void describe("a release of the chart", () => {
     fs.rmSync(directory, { recursive: true });
   });
 
+  test("a release without TLS keeps its settings in an upgrade that does not mention TLS", keepsPlain);
   test("its three pods pass the restricted policy, and serve with TLS", installs);
   test("added pods wait while the others are down, and then become voters", grows);
   test("five members survive two kills, and an added member the loss of its volume", survives);
@@ -120,6 +121,17 @@ void describe("a release of the chart", () => {
   test("the backup job saves to its own volume, and keeps the newest backups", backsUp);
   test("a new installation starts from a backup", restores);
 });
+
+async function keepsPlain(): Promise<void> {
+  const flags = ["plain", CHART, `--kubeconfig=${plane.kubeconfig}`, "--namespace=plain"];
+  const manifest = () => helm("get", "manifest", "plain", ...flags.slice(2));
+  await helm("install", ...flags, "--create-namespace", "--set=tls.enabled=false");
+  const earlier = await manifest();
+  assert.match(earlier, /"insecure": true/);
+  await helm("upgrade", ...flags, "--reset-values");
+  assert.equal(await manifest(), earlier);
+  await helm("uninstall", "plain", ...flags.slice(2));
+}
 
 async function installs(): Promise<void> {
   await upgrade(plane, VALUES);
@@ -180,7 +192,7 @@ async function neverFoundsAgain(): Promise<void> {
 
 async function refusesChanges(): Promise<void> {
   await assert.rejects(upgrade(plane, VALUES), /quorate cannot shrink to 3 members/);
-  await assert.rejects(upgrade(plane, "members=5"), /tls.enabled cannot change/);
+  await assert.rejects(upgrade(plane, "members=5,tls.enabled=false"), /tls.enabled cannot change/);
   for (const replicas of [3, 0]) {
     const scale = ["scale", "statefulset/quorate", `--replicas=${replicas}`];
     await assert.rejects(plane.kubectl(scale), /quorate cannot shrink/);

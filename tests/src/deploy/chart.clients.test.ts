@@ -52,12 +52,19 @@ test("Helm accepts each block of values in the guide, and each changes the relea
   }
 });
 
+test("by default, the members use TLS and demand certificates of their clients", async () => {
+  const { data } = find(await render(""), "ConfigMap", "quorate-files");
+  const { insecure, clientCertAuth, peerCertFile } = JSON.parse(data!["node.json"]!) as Record<string, unknown>;
+  assert.deepEqual([insecure, clientCertAuth, peerCertFile], [undefined, true, "/etc/quorate/tls/tls.crt"]);
+});
+
 test("values that would do harm or have no effect are refused", async () => {
   await assert.rejects(render("members=4"), /members/);
   await assert.rejects(render("replicas=5"), /replicas/);
   await assert.rejects(render("settings.cluster=a"), /settings.cluster is set by the chart/);
   await assert.rejects(render("tls.enabled=true,tls.memberSecret=a"), /give both/);
-  await assert.rejects(render("tls.clientSecret=b,tls.memberSecret=a"), /set tls.enabled=true/);
+  await assert.rejects(render("tls.enabled=false,tls.clientSecret=b,tls.memberSecret=a"), /set tls.enabled=true/);
+  await assert.rejects(render("operatorTokenSecret=a"), /also set tls.enabled/);
 });
 
 test("growing restarts no running member, but a changed setting does", async () => {
@@ -104,7 +111,7 @@ test("a fourth pod joins the first three instead of founding a cluster, and answ
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-chart-"));
   const kubelet = new Kubelet(directory);
   t.after(() => kubelet.stop().then(() => fs.rmSync(directory, { recursive: true })));
-  kubelet.objects = await render("members=5");
+  kubelet.objects = await render("members=5,tls.enabled=false");
   const pods = ["quorate-0", "quorate-1", "quorate-2", "quorate-3"];
   for (const pod of pods) kubelet.create(pod, templateIn(kubelet.objects).spec);
   await kubelet.start("quorate-3").prints(/is waiting for a valid response from a member/);
