@@ -13,7 +13,7 @@ import { hostForwarding } from "../replicate/forwarding.ts";
 import { checkedMachine, type JsonMachine } from "../replicate/machine.ts";
 import { Replication, type ReplicationOptions } from "../replicate/replication.ts";
 import { Embedded } from "./embedded.ts";
-import { checkNodeOptionNames, EMBEDDED_OPTIONS, type NodeOptions } from "./options.ts";
+import { checkIsAloneOnPurpose, checkNodeOptionNames, EMBEDDED_OPTIONS, type NodeOptions } from "./options.ts";
 
 /** A state machine that all nodes replicate. The default of `timeoutMs` in its calls is that of the node. */
 export interface Replicated<State, Command, Result> {
@@ -69,6 +69,7 @@ export class Node {
    */
   constructor(options: NodeOptions) {
     checkNodeOptionNames(options, OPTIONS);
+    checkIsAloneOnPurpose(options);
     this.node = new Embedded(options);
   }
 

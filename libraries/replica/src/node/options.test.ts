@@ -24,6 +24,13 @@ test("members on different machines need secret or tls, and open only their peer
   }
 });
 
+test("a node whose list of members has gone missing does not found a cluster of its own", () => {
+  const alone = { name: "n1", dataDir: "unused" };
+  for (const options of [{ members: undefined }, { secret }, { tls: false as const }]) {
+    assert.throws(() => new Node({ ...alone, ...options }), /TypeError: `members` is undefined/);
+  }
+});
+
 test("a flag that contradicts an option is an error, and so is the cluster option", async () => {
   const logger = recordingLog();
   for (const flags of [

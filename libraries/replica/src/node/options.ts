@@ -18,7 +18,8 @@ export interface NodeOptions extends MemberOptions {
   readonly dataDir: string;
   /**
    * The names and addresses of the instances, this one included: `{ n1: "10.0.0.1:7501", … }`. They found the cluster
-   * when all of them run for the first time, and need the same list for that. By default, this node runs alone.
+   * when all of them run for the first time, and need the same list for that. Leave the option out for a node
+   * that runs alone. `undefined` is refused, because it usually comes from a setting that is missing.
    */
   readonly members?: Readonly<Record<string, string>> | undefined;
   /** How long a call waits for its result, in milliseconds. Default 10,000. */
@@ -64,6 +65,22 @@ export function checkNodeOptionNames(options: object, known: Readonly<Record<str
     throw new TypeError("cluster is not an option: list the instances and their addresses in `members`");
   }
   checkOptionNames(options, known);
+}
+
+/**
+ * An instance without `members` founds a cluster of its own, with a state that no other instance sees.
+ * @throws TypeError if the options show that it was meant to have other members, as when a variable is not set.
+ */
+export function checkIsAloneOnPurpose(
+  options: Pick<NodeOptions, "members" | "listen" | "secret" | "tls" | "flags">,
+): void {
+  const { members, listen, secret, tls, flags } = options;
+  if (members !== undefined || flags?.["join"] !== undefined) return;
+  const hasUnusedProtection = listen === undefined && (secret ?? tls) !== undefined;
+  if (!("members" in options) && !hasUnusedProtection) return;
+  throw new TypeError(
+    "`members` is undefined, so each instance would found a cluster of its own: list all instances there. For a single instance, leave out `members`, `secret` and `tls`",
+  );
 }
 
 /** @throws TypeError, RangeError or ServerError that names the wrong option. */

@@ -72,7 +72,7 @@ export const DIVERGED =
  * admission-A8).
  */
 export const OWN_TOKEN =
-  "A new cluster on an old one's machines needs new data directories and a token of its own. In a program, that is the `cluster` option. For a server, it is --cluster-token, --initial-cluster-token for quorate etcd, or QUORATE_CLUSTER_TOKEN for quorate zookeeper";
+  "A new cluster on an old one's machines needs new data directories and a token of its own. In a program, that is the `cluster` option, or `flags.clusterToken` for Node and Documents. For a server, it is --cluster-token, --initial-cluster-token for quorate etcd, or QUORATE_CLUSTER_TOKEN for quorate zookeeper";
 
 export class HostError extends Error {
   override readonly name = "HostError";
