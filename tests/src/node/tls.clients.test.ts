@@ -34,6 +34,8 @@ test("etcdctl works with the certificates of docs/operating/certificates.md whil
       follow(heading, cluster.directory, host);
     }
     const file = (name: string): string => path.join(cluster.directory, "certs", name);
+    const renewal = await quorate("certs", "renew", "--dir", file(""));
+    assert.match(renewal.stderr, /billing\/cert\.pem is revoked in .*nothing was changed/);
     const launch = (name: NodeName): void => {
       cluster.launch(name, {
         "--cert-file": file(`${name}/cert.pem`),

@@ -1,7 +1,8 @@
 /**
  * The directory in which `quorate certs` keeps an authority and everything that it has issued:
  *
- *     authority/   ca.pem, ca-key.pem, and in issued/NAME/ a copy of every certificate, for revoking it later
+ *     authority/   ca.pem, ca-key.pem, and in issued/NAME/ a copy of every certificate, for revoking it later.
+ *                  The operator keeps the revocation list here, in revoked.pem.
  *     NAME/        ca.pem, cert.pem, key.pem
  *
  * Each holder gets a directory with the same file names, so that all hosts can use the same settings.
@@ -11,6 +12,8 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 
+import { RevocationLists } from "@quorate/net/revocation-lists";
+import { readTextFile } from "@quorate/net/text-file";
 import { type Authority, type Holder, issue, newAuthority, newKey, pemOf, reissue } from "@quorate/net/x509";
 import { readIdentity } from "@quorate/server/settings";
 
@@ -85,7 +88,8 @@ export class CertificateDirectory {
   /**
    * Replaces the certificates of these holders by ones that are valid for `days` from now. The keys stay, so a host
    * needs only one new file, and never has a certificate beside the wrong key.
-   * @throws CliError, before it writes anything, if one of them has no certificate from this authority.
+   * @throws CliError, before it writes anything, if one of them has no certificate from this authority, or has a
+   *   revoked one.
    */
   renew(names: readonly string[], days: number): readonly X509Certificate[] {
     const renewed = names.map((name) => reissue(this.authority, this.certificateOf(name), days));
@@ -109,9 +113,17 @@ export class CertificateDirectory {
     const certificate = parsed(fs.readFileSync(file));
     // Verify that our authority signed this certificate, because a renewal copies its names. Otherwise anyone who can
     // put a file here could have the authority sign names of their choice.
-    if (certificate?.verify(this.authority.certificate.publicKey) === true) return certificate;
-    const reason = `${file} is not a certificate from the authority in ${this.root}, and nothing was changed`;
-    throw new CliError({ code: "usage", reason });
+    if (certificate?.verify(this.authority.certificate.publicKey) !== true) {
+      const reason = `${file} is not a certificate from the authority in ${this.root}, and nothing was changed`;
+      throw new CliError({ code: "usage", reason });
+    }
+    // A renewal keeps the key, so it would let the thief of a revoked key in again.
+    const list = this.pathOf(AUTHORITY, "revoked.pem");
+    if (fs.existsSync(list) && new RevocationLists(readTextFile(list)).includes(certificate)) {
+      const reason = `${file} is revoked in ${list}, and nothing was changed: delete ${this.pathOf(name)}, and issue a new key with "quorate certs client" or "quorate certs add"`;
+      throw new CliError({ code: "usage", reason });
+    }
+    return certificate;
   }
 
   /** Records a certificate in `issued`, and then makes it the holder's current one. */
