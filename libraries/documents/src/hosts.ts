@@ -11,7 +11,7 @@ import { isPool, type PostgresPool, serversAt } from "@quorate/postgres";
 import { resolveSettings } from "@quorate/server";
 
 import { Embedded } from "@quorate/replica/node/embedded";
-import type { NodeOptions } from "@quorate/replica/node/options";
+import { checkIsAloneOnPurpose, type NodeOptions } from "@quorate/replica/node/options";
 import { started } from "@quorate/replica/open/lifetime";
 
 export interface DocumentsOptions<Context = unknown>
@@ -73,20 +73,6 @@ export async function startHost(options: DocumentsOptions, { onServer, ...listen
   const host = tableHost(table, listener);
   await started(table.start(), { signal }, () => host.close(0));
   return host;
-}
-
-/**
- * An instance without `members` founds a cluster of its own, with documents that no other instance sees.
- * @throws TypeError if the options show that it was meant to have other members, as when a variable is not set.
- */
-function checkIsAloneOnPurpose(options: DocumentsOptions): void {
-  const { members, listen, secret, tls, flags } = options;
-  if (members !== undefined || flags?.["join"] !== undefined) return;
-  const hasUnusedProtection = listen === undefined && (secret ?? tls) !== undefined;
-  if (!("members" in options) && !hasUnusedProtection) return;
-  throw new TypeError(
-    "`members` is undefined, so each instance would found a cluster of its own: list all instances there. For a single instance, leave out `members`, `secret` and `tls`",
-  );
 }
 
 /** Returns the flags of an instance with a `database`. @throws TypeError for an option that does not go with one. */
