@@ -1,9 +1,8 @@
 /** Opens participants. The driver of a database is only loaded when such a participant is used. */
 
-import fs from "node:fs";
-
 import { messageOf } from "@quorate/kernel";
 import { installCommand, type OptionalPackage, packageFault } from "@quorate/net/optional-packages";
+import { readTextFile } from "@quorate/net/text-file";
 
 import type { HttpParticipant } from "./http.ts";
 import type { MariaDbParticipant } from "./mariadb.ts";
@@ -129,7 +128,7 @@ function readSecret(participant: string, secret: string): string | undefined {
     );
   }
   try {
-    return fs.readFileSync(place, "utf8").trim();
+    return readTextFile(place).trim();
   } catch (error) {
     const reason = `the file with its password cannot be read: ${messageOf(error)}`;
     throw new ParticipantError(participant, reason, error);
