@@ -12,7 +12,6 @@ export const HOUR_MS = 3_600_000;
 
 export const database = {
   url: process.env.DATABASE_URL,
-  clock: "virtual",
   async setup(url) {
     const boss = await new PgBoss({ connectionString: url, supervise: false, schedule: false }).start();
     await boss.createQueue("jobs", { retryLimit: 5, retryDelay: 30, expireInSeconds: 60 });

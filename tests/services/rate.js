@@ -11,7 +11,7 @@ import { open } from "./stores/pg.js";
 import { database, story } from "./story.js";
 
 const seeds = Number(process.argv[2]);
-const clock = process.argv[3] ?? database.clock;
+const clock = process.argv[3];
 
 async function pass() {
   const histories = [];

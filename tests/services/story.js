@@ -11,7 +11,6 @@ export const database = {
   url: process.env.DATABASE_URL,
   setup: `CREATE TABLE wallets (id int PRIMARY KEY, cents int); INSERT INTO wallets VALUES (1, 0);
     CREATE TABLE topups (id text PRIMARY KEY)`,
-  clock: "virtual",
 };
 
 async function user({ index }) {

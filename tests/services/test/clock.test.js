@@ -10,8 +10,7 @@ import { simulate } from "quorate/testing";
 const url = process.env.DATABASE_URL;
 const ORIGIN = new Date("2030-01-01T00:00:00Z");
 const CLOCKS = "SELECT now(), transaction_timestamp(), statement_timestamp(), clock_timestamp()";
-const run = (body, setup, options) =>
-  simulate({ seeds: 2, faults: [], postgres: { url, setup, clock: "virtual" }, ...options }, body);
+const run = (body, setup, options) => simulate({ seeds: 2, faults: [], postgres: { url, setup }, ...options }, body);
 
 async function connect(options) {
   const client = new pg.Client({ host: "postgres", ...options }).on("error", () => {});
@@ -103,7 +102,12 @@ test("defaults follow the clock, also with CURRENT_TIMESTAMP, and in tables that
         [expected("00", "00", "00"), later, later],
       );
     },
-    `SET TIME ZONE UTC; CREATE SCHEMA owned AUTHORIZATION pg_monitor; ${stamps("early")}; INSERT INTO early DEFAULT VALUES`,
+    // A function's statements reach the server as they are, like those of a migration tool.
+    (own) =>
+      real(
+        `SET TIME ZONE UTC; CREATE SCHEMA owned AUTHORIZATION pg_monitor; ${stamps("early")}; INSERT INTO early DEFAULT VALUES`,
+        own,
+      ),
   ));
 
 test("the clock causes no serialization failure in a database whose transactions are all serializable", () =>
@@ -152,12 +156,36 @@ test("a run that ends at its first millisecond, or after very many, leaves the c
     { seeds: 4 },
   ));
 
+test("by default a lease expires, whether its SQL says now() or CURRENT_TIMESTAMP", () =>
+  run(async ({ postgres }) => {
+    const client = await connect();
+    await client.query("INSERT INTO leases VALUES (now() + '30 s'), (CURRENT_TIMESTAMP(0) + $1)", ["30 s"]);
+    const expired = async () => [
+      (await client.query("SELECT FROM leases WHERE until < CURRENT_TIMESTAMP")).rowCount,
+      (await postgres.query("SELECT FROM leases WHERE until < LOCALTIMESTAMP")).length,
+      (await postgres.query("TABLE expired")).length,
+    ];
+    assert.deepEqual(await expired(), [0, 0, 0]);
+    await sleep(60_000);
+    assert.deepEqual(await expired(), [2, 2, 2]);
+    const all = "SELECT CURRENT_TIMESTAMP(3), LOCALTIMESTAMP, CURRENT_DATE, CURRENT_TIME(0), LOCALTIME";
+    const columns = async (sql) => (await client.query(sql)).fields.map(({ name, dataTypeID }) => [name, dataTypeID]);
+    assert.deepEqual(await columns(all), [
+      ["current_timestamp", 1184],
+      ["localtimestamp", 1114],
+      ["current_date", 1082],
+      ["current_time", 1266],
+      ["localtime", 1083],
+    ]);
+  }, "CREATE TABLE leases (until timestamptz); CREATE VIEW expired AS SELECT FROM leases WHERE until < CURRENT_TIMESTAMP"));
+
 test("what the guide lists keeps the real time, and so does every other database", async () => {
   const isReal = (date) => Math.abs(date - Date.now()) < 3_600_000;
   let [inside, outside] = [];
   const setup = async () => ([outside] = await real("SELECT now(), clock_timestamp()"));
   await run(async ({ postgres }) => {
-    [inside] = await postgres.query("SELECT CURRENT_TIMESTAMP, 'now'::timestamptz");
+    await postgres.query("CREATE FUNCTION inner_time() RETURNS timestamptz LANGUAGE sql AS 'SELECT CURRENT_TIMESTAMP'");
+    [inside] = await postgres.query("SELECT inner_time(), 'now'::timestamptz");
   }, setup);
   assert.deepEqual([...Object.values(inside), ...Object.values(outside)].map(isReal), [true, true, true, true]);
 });
@@ -168,10 +196,7 @@ test("a missing right or a wrong value gets a clear error", async (t) => {
   t.after(() => real("DROP ROLE timeless"));
   const login = Object.assign(new URL(url), { username: "timeless", password: "secret" });
   const start = (postgres) => simulate({ postgres }, () => {});
-  await assert.rejects(start({ url: login.href, clock: "virtual" }), {
-    code: "refused",
-    message: /SUPERUSER.*timeless/,
-  });
+  await assert.rejects(start({ url: login.href }), { code: "refused", message: /SUPERUSER.*timeless.*clock: "real"/ });
   await assert.rejects(start({ url, clock: true }), /must be "real" or "virtual"/);
 });
 

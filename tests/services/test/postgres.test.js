@@ -88,7 +88,10 @@ for (const role of ["SUPERUSER", "CREATEDB"]) {
       assert.equal(rows[0].events, "0");
       await client.query(CHANGES[seed - 1]);
     };
-    await run(body, { seeds: CHANGES.length, postgres: { url: login.href, setup: (own) => real(SCHEMA, own) } });
+    await run(body, {
+      seeds: CHANGES.length,
+      postgres: { url: login.href, clock: "real", setup: (own) => real(SCHEMA, own) },
+    });
   });
 }
 
@@ -205,7 +208,7 @@ test("with a role that has only CREATEDB, a host cannot drop another database", 
   t.after(() => Promise.all([real("DROP ROLE confined"), real("DROP DATABASE precious")]));
   const login = Object.assign(new URL(url), { username: "confined", password: "secret" });
   const body = async () => assert.rejects((await connect()).query("DROP DATABASE precious"), { code: "42501" });
-  await run(body, { postgres: { url: login.href } });
+  await run(body, { postgres: { url: login.href, clock: "real" } });
 });
 
 test("a waiting statement still commits after its client has crashed", () =>

@@ -144,9 +144,10 @@ export interface PostgresOptions {
    */
   readonly setup?: string | ((url: string) => unknown) | undefined;
   /**
-   * With `"virtual"`, `now()` and its relatives follow the simulation's time, so that delayed jobs become due and
-   * leases expire. This needs a superuser, and changes only the simulation's own database. `CURRENT_TIMESTAMP` follows
-   * only as a column's default; the guide lists all that keeps the real time. Default: `"real"`.
+   * By default (`"virtual"`), `now()` and its relatives follow the simulation's time, so that delayed jobs become due
+   * and leases expire. This needs a superuser, and changes only the simulation's own database. The guide lists what
+   * keeps the real time. With `"real"`, any role that may create databases will do, but the database's time hardly
+   * moves during a run, so no bug that needs an expiry is found.
    */
   readonly clock?: "real" | "virtual" | undefined;
 }

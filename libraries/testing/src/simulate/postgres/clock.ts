@@ -17,6 +17,7 @@ import type pg from "pg";
 
 import { ORIGIN_MS } from "../host-clock.ts";
 import type { Backend } from "./backend.ts";
+import { TIME_KEYWORDS } from "./time-keywords.ts";
 import { fieldOf } from "./wire.ts";
 
 /** Only the current run needs its ticks, but emptying their table is too slow to do before each short run. */
@@ -68,12 +69,19 @@ const FUNCTIONS = `
   CREATE OR REPLACE FUNCTION age(timestamptz) RETURNS interval STABLE RETURN age(now()::date::timestamptz, $1);
   CREATE OR REPLACE FUNCTION age(timestamp) RETURNS interval STABLE RETURN age(now()::date::timestamp, $1)`;
 
+/** The functions that `time-keywords.ts` calls. Their optional argument is the number of fractional digits. */
+const KEYWORDS = Object.entries(TIME_KEYWORDS).map(
+  ([keyword, type]) => `
+  CREATE FUNCTION "${keyword}"(digits int = 6) RETURNS ${type} STABLE PARALLEL SAFE
+  RETURN pg_catalog."timestamptz"(now(), digits)::${type}`,
+);
+
 /**
- * `CURRENT_TIMESTAMP` and its like are keywords, which the server evaluates without a look at the catalog. But Prisma
- * and Knex make them the defaults of columns, so after each change to the schema we replace them there. We work on the
- * server's own rendering of a default, in which a word in capitals and outside of quotes is always a keyword. A
- * precision, as in `CURRENT_TIMESTAMP(3)`, ends up as that of the cast. The replica role keeps our `ALTER TABLE` from
- * firing the trigger again.
+ * A `setup` function's migrations reach the server without passing `time-keywords.ts`. Prisma and Knex make the
+ * keywords the defaults of columns, so after each change to the schema we replace them there. We work on the server's
+ * own rendering of a default, in which a word in capitals and outside of quotes is always a keyword. A precision, as in
+ * `CURRENT_TIMESTAMP(3)`, ends up as that of the cast. The replica role keeps our `ALTER TABLE` from firing the trigger
+ * again.
  */
 const DEFAULTS = `
   CREATE FUNCTION quorate_replace_defaults() RETURNS event_trigger LANGUAGE plpgsql
@@ -105,10 +113,10 @@ export class DatabaseClock {
    */
   static async install(client: pg.Client): Promise<DatabaseClock> {
     if ((await client.query("SELECT WHERE current_setting('is_superuser')::bool")).rowCount === 0) {
-      const text = `postgres.clock "virtual" needs a role with SUPERUSER, because it replaces now() in the simulation's own database. The role "${client.user}" lacks that right.`;
+      const text = `simulate needs a role with SUPERUSER to let now() follow virtual time in its own database, and the role "${client.user}" lacks that right. Use a superuser on a server for tests. If your code never reads the database's time, pass clock: "real" in the postgres option, with which nothing expires during a run.`;
       throw new QuorateError("refused", text, "never");
     }
-    await client.query([STORAGE, FUNCTIONS, DEFAULTS].join(";"));
+    await client.query([STORAGE, FUNCTIONS, ...KEYWORDS, DEFAULTS].join(";"));
     return new DatabaseClock();
   }
 

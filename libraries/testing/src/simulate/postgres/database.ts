@@ -14,6 +14,7 @@ import type { PostgresOptions } from "../interfaces.ts";
 import { Backend } from "./backend.ts";
 import { DatabaseClock } from "./clock.ts";
 import { CHANGED, Snapshot } from "./snapshot.ts";
+import { withVirtualTime } from "./time-keywords.ts";
 import { settingFlag } from "./wire.ts";
 
 /** How many unused backends we keep. PostgreSQL allows 100 connections by default, and other tests need some too. */
@@ -64,7 +65,7 @@ export class Database {
   }
 
   static async create(options: PostgresOptions): Promise<Database> {
-    const { url, setup = "", clock = "real" } = Object(options) as PostgresOptions;
+    const { url, setup = "", clock = "virtual" } = Object(options) as PostgresOptions;
     if (typeof url !== "string" || !isPostgresUrl(url))
       throw new TypeError('the postgres option needs a url, as in { url: "postgres://postgres@localhost/postgres" }');
     checkOptionNames(options, { url: true, setup: true, clock: true });
@@ -150,7 +151,8 @@ export class Database {
   private async fillTemplate(setup: NonNullable<PostgresOptions["setup"]>): Promise<void> {
     if (typeof setup === "function") await setup(this.urlOf(this.template).href);
     await this.inTemplate(async (client) => {
-      if (typeof setup === "string") await client.query(`${setup}\n; COMMIT; RESET ROLE; RESET ALL`);
+      if (typeof setup === "string")
+        await client.query(`${this.clock ? withVirtualTime(setup) : setup}\n; COMMIT; RESET ROLE; RESET ALL`);
       this.snapshot = await Snapshot.take(client);
       const { rows } = await client.query<{ setting: string }>(SETTINGS);
       this.settings = rows.map(({ setting }) => settingFlag(setting)).join(" ");

@@ -22,6 +22,7 @@ import type { ConnectionEnd } from "../tcp.ts";
 import type { World } from "../world.ts";
 import type { Database } from "./database.ts";
 import { Session } from "./session.ts";
+import { withVirtualTime } from "./time-keywords.ts";
 import { errorMessage } from "./wire.ts";
 
 /** For each waiting backend, the process ids of those that it waits for. */
@@ -88,11 +89,11 @@ class PostgresHost {
   async query(sql: string, values: readonly unknown[]): Promise<unknown[]> {
     const caller = currentProcess();
     if (caller?.world !== this.world) throw new TypeError("postgres.query works only during its run");
-    const { monitor } = this.database;
+    const { monitor, clock } = this.database;
     const attempt = async (): Promise<pg.QueryResult> => {
       await monitor.query("BEGIN; SET LOCAL lock_timeout = 1");
       try {
-        return await monitor.query(sql, [...values]);
+        return await monitor.query(clock ? withVirtualTime(sql) : sql, [...values]);
       } finally {
         await monitor.query(`COMMIT; ${RESET_SESSION}`);
       }

@@ -5,6 +5,7 @@ import type { ConnectionEnd } from "../tcp.ts";
 import type { Backend, Timeouts } from "./backend.ts";
 import type { Database } from "./database.ts";
 import { StatementLog } from "./statement-log.ts";
+import { messageWithVirtualTime } from "./time-keywords.ts";
 import { errorMessage, fieldOf, Framer, settingFlag, stringsOf, typeOf } from "./wire.ts";
 
 /** The numbers with which a client's first message asks for something other than a login. */
@@ -61,7 +62,7 @@ export class Session {
       if (this.isAbandoned) break;
       this.maySetTimeouts ||= /_timeout/i.test(message.toString("latin1"));
       this.log?.onRequest(message);
-      messages.push(message);
+      messages.push(this.database.clock ? messageWithVirtualTime(message) : message);
     }
     if (messages.length > 0) this.backend.send(messages);
   }
