@@ -1,5 +1,6 @@
 // An order is stored in PostgreSQL and taken from the stock in MariaDB or MySQL: both happen, or neither.
 // ORDERS_URL and STOCK_URL name an empty database on each server, such as postgres://app:secret@localhost/shop.
+// PostgreSQL needs prepared transactions: ALTER SYSTEM SET max_prepared_transactions = 100, and restart it.
 //
 //     npm install quorate pg mysql2 @types/pg
 //     node order.ts
@@ -16,9 +17,9 @@ await stockPool.query("CREATE TABLE stock AS SELECT 'lamp' AS item, 2 AS count")
 
 const transactions = new Transactions({
   participants: {
-    stock: { url: STOCK_URL, orm: fromMysql2(stockPool) },
-    // The last database commits first and stores the decision, so a PostgreSQL with default settings belongs here.
     orders: { url: ORDERS_URL, orm: fromPg(ordersPool) },
+    // The last database commits first and stores the decision. It never prepares, which suits MariaDB and MySQL.
+    stock: { url: STOCK_URL, orm: fromMysql2(stockPool) },
   },
 });
 

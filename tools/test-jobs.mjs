@@ -61,6 +61,7 @@ const ROWS = {
       "/participants/identity.",
       "/participants/isolation.",
       "/participants/old-markers.",
+      "/participants/risks.",
       "/client/deployment.",
       "/client/key-tables.",
       "/transactions/dumps.",

@@ -21,6 +21,7 @@ export {
   OutcomeUnknown,
   type ParticipantAddress,
   type ParticipantHealth,
+  type ParticipantRisk,
   type PasswordFunction,
   type TransactionRunOptions,
   type DistributedTransaction,

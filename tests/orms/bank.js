@@ -33,7 +33,12 @@ const accounts = pgTable("accounts", { id: integer(), balance: integer() });
 const entries = pgTable("entries", { transfer: text(), amount: integer() });
 
 function withKnex(url) {
-  return { url, orm: fromKnex(knex({ client: "mysql2", connection: url, log: { warn() {} } })) };
+  // The bank also runs with this database in the middle. It needs neither shared locks nor its binary log.
+  return {
+    url,
+    accept: ["early-unlock", "xa-in-binary-log"],
+    orm: fromKnex(knex({ client: "mysql2", connection: url, log: { warn() {} } })),
+  };
 }
 
 function withDrizzle(url) {

@@ -24,10 +24,10 @@ function ambient(name: string, dataSource: DataSource) {
       useFactory: (orders: DataSource, stock: DataSource) =>
         new Transactions({
           participants: {
-            stock: { url: process.env.STOCK_URL, orm: ambient("stock", stock) },
-            // The last database commits first and stores the decision, so this PostgreSQL needs no prepared
-            // transactions.
             orders: { url: process.env.ORDERS_URL, orm: ambient("orders", orders) },
+            // The last database commits first and stores the decision. It never prepares, which suits MariaDB and
+            // MySQL.
+            stock: { url: process.env.STOCK_URL, orm: ambient("stock", stock) },
           },
           strict: process.env.NODE_ENV === "test",
         }),

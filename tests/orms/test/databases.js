@@ -10,6 +10,8 @@ import { Transactions } from "quorate/transactions";
 
 export const { ORDERS_URL, STOCK_URL, STOCK_ADMIN_URL } = process.env;
 export const NAMES = ["orders", "stock"];
+/** The risks that `stock` accepts, so that the tests can list it first too. */
+export const ANY_ORDER = ["early-unlock", "xa-in-binary-log"];
 export const FAILURE = new Error("the application has failed");
 /** A statement that outlasts the test's deadline unless it is cancelled. */
 export const SLEEP = { orders: "SELECT pg_sleep(1000)", stock: "SELECT sleep(1000)" };
@@ -37,7 +39,10 @@ export function ordered({ orders, stock }, last) {
 
 /** Opens a client for the running test. The option `last` names the database to list last. */
 export function open(orms, { last, ...options } = {}, { orders = ORDERS_URL, stock = STOCK_URL } = {}) {
-  const participants = { orders: { url: orders, orm: orms.orders }, stock: { url: stock, orm: orms.stock } };
+  const participants = {
+    orders: { url: orders, orm: orms.orders },
+    stock: { url: stock, orm: orms.stock, accept: ANY_ORDER },
+  };
   clients.push(new Transactions({ participants: ordered(participants, last), ...options }));
   return clients.at(-1);
 }

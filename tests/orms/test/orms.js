@@ -167,9 +167,10 @@ export async function application(title, options = {}) {
     participants[name] = { url: process.env[`${name.toUpperCase()}_URL`], orm };
   }
   const transactions = new Transactions({ participants, ...options });
+  const first = { ...participants.stock, accept: ["early-unlock", "xa-in-binary-log"] };
   let reversed;
   const withOrdersLast = () =>
-    (reversed ??= new Transactions({ participants: { stock: participants.stock, ...participants }, ...options }));
+    (reversed ??= new Transactions({ participants: { stock: first, orders: participants.orders }, ...options }));
   return {
     ...app,
     transactions,

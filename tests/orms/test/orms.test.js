@@ -36,7 +36,31 @@ const SESSION_LOCK = {
 await setUp("orders", "CREATE TABLE IF NOT EXISTS later (id int UNIQUE DEFERRABLE INITIALLY DEFERRED)");
 for (const name of NAMES) await setUp(name, "CREATE TABLE IF NOT EXISTS hot (id int PRIMARY KEY, n int)");
 
+await setUp("stock", "CREATE TABLE IF NOT EXISTS scrap (id int)");
+const HAS_BINARY_LOG = (await rows("stock", "SELECT @@log_bin AS isOn"))[0].isOn === 1;
+
 const FOR_ALL = {
+  async "lets no statement commit half a run unnoticed, whichever database decides"({ run, both, orders, stock }) {
+    for (const last of NAMES) {
+      for (const [orm, name, sql] of [
+        [orders, "orders", "COMMIT AND CHAIN"],
+        [stock, "stock", "TRUNCATE scrap"],
+        [stock, "stock", "COMMIT AND CHAIN"],
+      ]) {
+        // The tests have no raw SQL for Prisma 8.
+        if (orm.raw === undefined) continue;
+        const isReported = HAS_BINARY_LOG && name === "stock" && last === "stock";
+        const refusal = saying(isReported ? /may be committed/ : /COMMIT is refused|XAER_RMFAIL/);
+        await assert.rejects(
+          run((tx) => both(tx, 1).then(() => orm.raw(tx[name], sql)), { last }),
+          refusal,
+        );
+        await assertItems([], isReported ? [1] : []);
+        await rows("stock", "DELETE FROM items");
+      }
+    }
+  },
+
   async "commits and aborts in both databases, whichever decides"({ run, both, orders, stock }) {
     for (const [id, last] of NAMES.entries()) {
       assert.equal(await run((tx) => both(tx, id).then(() => 7), { last }), 7);

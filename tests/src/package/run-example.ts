@@ -44,11 +44,13 @@ export async function runExample(t: TestContext, installed: InstalledPackage, fi
   assert.deepEqual([ran.status, ran.stdout], [0, output], ran.stderr);
 }
 
-/** Starts a PostgreSQL and a MariaDB with default settings, and resolves to their addresses. */
+/**
+ * Starts a PostgreSQL with prepared transactions and a MariaDB with default settings, and resolves to their addresses.
+ */
 export async function startDatabases(t: TestContext): Promise<{ ORDERS_URL: string; STOCK_URL: string }> {
   const [postgres, mariadb] = [new PostgresServer(), new MariaDbServer()];
   atEnd(t, () => Promise.all([postgres.remove(), mariadb.remove()]));
-  await Promise.all([postgres.start(["max_prepared_transactions=0"]), mariadb.start()]);
+  await Promise.all([postgres.start(), mariadb.start()]);
   return { ORDERS_URL: addressOf(postgres), STOCK_URL: addressOf(mariadb) };
 }
 

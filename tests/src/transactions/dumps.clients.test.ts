@@ -42,6 +42,7 @@ const STOCK_URL = addressOf({ url: source.adminUrl.replace("/bank", "/shop"), pa
 const [ordersPool, stockPool] = [new pg.Pool({ connectionString: addressOf(postgres) }), mysql.createPool(STOCK_URL)];
 const orders = { url: addressOf(postgres), orm: fromPg(ordersPool) };
 const stock = { url: STOCK_URL, orm: fromMysql2(stockPool) };
+const preparing = { ...stock, accept: ["early-unlock", "xa-in-binary-log"] as const };
 let lastId = 0;
 
 before(async () => {
@@ -212,16 +213,15 @@ test("on a MySQL primary, the guide's dump takes no lock, and has all earlier sa
   assert.deepEqual(await flushes(), flushed);
 });
 
-test("if the database prepares, there is one warning, and a dump that begins while no run is open loses nothing", async (t) => {
+test("if the database prepares, a dump that begins while no run is open loses nothing", async (t) => {
   await reset(t);
-  await using shop = new Shop({ stock, orders });
-  assert.deepEqual([await dumpAndRestore(t, shop, () => shop.stop()), shop.warnings.length], [[0, 0, 0], 1]);
-  assert.match(shop.warnings[0]!, /^stock: .*change feed.*dump.*list it last/);
+  await using shop = new Shop({ stock: preparing, orders });
+  assert.deepEqual([await dumpAndRestore(t, shop, () => shop.stop()), shop.warnings], [[0, 0, 0], []]);
 });
 
 test("if the database prepares, a dump under load loses sales, and the binary log has rows that never commit, as the guide says", async (t) => {
   await reset(t);
-  await using shop = new Shop({ stock, orders });
+  await using shop = new Shop({ stock: preparing, orders });
   assert.ok((await dumpAndRestore(t, shop)).some((count) => count > 0));
   assert.match(await readLog(t, "--verbose"), /sales VALUES \(\d*0\)|@1=\d+0\n/);
 });

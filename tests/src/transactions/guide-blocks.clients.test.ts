@@ -86,7 +86,7 @@ test("the first example sells a lamp through Drizzle and TypeORM", async () => {
     const [db, orderTable] = [drizzle(ORDERS_URL), pgTable("orders", { id: text(), item: text() })];
     const Stock = new EntitySchema({ name: "stock", columns: { item: { type: String, primary: true }, count: { type: Number } } });
     const dataSource = await new DataSource({ type: "mysql", url: STOCK_URL, entities: [Stock] }).initialize();
-    ${blockWith("fromDrizzle", GUIDE)}
+    ${blockWith("orderTable).values", GUIDE)}
     await transactions.close();
     await Promise.all([db.$client.end(), dataSource.destroy()]);`,
     { ORDERS_URL, STOCK_URL, id: "new" },
@@ -154,7 +154,7 @@ for (const [line, database] of ["PostgreSQL", "MariaDB"].entries()) {
       const [orders, stock] = process.argv.slice(1).map((url) => {
         return { url, orm: url.startsWith("postgres") ? fromPg(new pg.Pool({ connectionString: url })) : fromMysql2(mysql.createPool(url)) };
       });
-      await new Transactions({ participants: { stock, orders } }).run(async (tx) => {
+      await new Transactions({ participants: { stock: { ...stock, accept: ["early-unlock"] }, orders } }).run(async (tx) => {
         await tx.orders.query("INSERT INTO slow VALUES (1)");
         await tx.stock.query("INSERT INTO repaired VALUES (1)");
       }, { timeoutMs: 60_000 });`;

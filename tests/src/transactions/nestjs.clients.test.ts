@@ -58,7 +58,7 @@ async function isWaitingForLock(): Promise<boolean> {
 }
 
 before(async () => {
-  await Promise.all([postgres.start(["max_prepared_transactions=0"]), mariadb.start(), installed.install()]);
+  await Promise.all([postgres.start(), mariadb.start(), installed.install()]);
   const filter = (file: string): boolean => !/nestjs\/(node_modules|dist)$/.test(file);
   fs.cpSync(path.join(ROOT, "examples/nestjs"), installed.directory, { recursive: true, filter });
   const modules = peerFile("nestjs", "node_modules");
@@ -104,21 +104,25 @@ test("an order changes both databases once, or neither, and the list comes from 
 });
 
 test("the other instance finishes the order of one that is killed during its commit", async () => {
-  // A trigger on the marker row holds PostgreSQL's commit, which is the decision, for as long as this test holds the
-  // lock.
-  await orders.query(`CREATE FUNCTION hold() RETURNS trigger LANGUAGE plpgsql
-      AS 'BEGIN SET LOCAL lock_timeout = 0; PERFORM pg_advisory_xact_lock(1); RETURN NULL; END';
-    CREATE TRIGGER hold AFTER INSERT ON quorate_tx.branches FOR EACH ROW EXECUTE FUNCTION hold();
-    SELECT pg_advisory_lock(1)`);
+  // A trigger on the marker row holds MariaDB's commit, which is the decision, for as long as this test locks a row.
+  await stock.query("CREATE TABLE gate AS SELECT 0 AS passed");
+  await stock.query(`CREATE TRIGGER quorate_bank.hold AFTER INSERT ON quorate_bank.branches FOR EACH ROW
+    IF NEW.state = 'decides' THEN SET innodb_lock_wait_timeout = 600; UPDATE bank.gate SET passed = 1; END IF`);
+  const gate = await stock.getConnection();
+  await gate.query("BEGIN");
+  await gate.query("SELECT * FROM gate FOR UPDATE");
   const lost = assert.rejects(place(0, "3"));
-  await until("the commit waits", isWaitingForLock);
+  await until("the commit waits", async () =>
+    JSON.stringify((await stock.query("SHOW PROCESSLIST"))[0]).includes("UPDATE bank.gate"),
+  );
   await instances[0]!.killed();
   await lost;
   await until("the branch is in doubt", async () =>
-    (await get(1, "metrics")).includes('in_doubt{participant="stock"} 1'),
+    (await get(1, "metrics")).includes('in_doubt{participant="orders"} 1'),
   );
-  await orders.query("SELECT pg_advisory_unlock(1)");
-  await until("recovery commits the stock", async () => (await sold()).join() === "2,2");
+  await gate.query("COMMIT");
+  gate.release();
+  await until("recovery commits the order", async () => (await sold()).join() === "2,2");
   assert.deepEqual([await place(1, "3"), await sold()], [200, [2, 2]]);
 });
 
@@ -136,5 +140,5 @@ test("on SIGTERM an instance stops listening, finishes its running order, and ex
   await orders.query("COMMIT");
   assert.deepEqual([await placing, await sold()], [200, [3, 3]]);
   await stopping;
-  assert.deepEqual((await stock.query("XA RECOVER"))[0], []);
+  assert.deepEqual((await orders.query("TABLE pg_prepared_xacts")).rows, []);
 });

@@ -1,6 +1,6 @@
 /** Transactions of any release on plain pools, whose databases have the table `items`. */
 
-import type { Release } from "@quorate/testkit/releases";
+import { CURRENT, type Release } from "@quorate/testkit/releases";
 import type * as Pg from "pg";
 import type * as Mysql from "mysql2/promise";
 import type * as TransactionsEntry from "quorate/transactions";
@@ -31,8 +31,10 @@ export function openTransactions(
     url.startsWith("postgres")
       ? own.fromPg(kept(new (release.load<typeof Pg>("pg").Pool)({ connectionString: url })))
       : own.fromMysql2(kept(release.load<typeof Mysql>("mysql2/promise").createPool(url)));
+  // The tests use every order of databases and `fsync=off`, which the releases allowed without being asked.
+  const risks = release === CURRENT ? { accept: ["early-unlock", "xa-in-binary-log", "lost-commits"] as const } : {};
   const participants = Object.fromEntries(
-    Object.entries(urls).map(([name, url]) => [name, { url, secret, orm: ormAt(url) }]),
+    Object.entries(urls).map(([name, url]) => [name, { url, secret, orm: ormAt(url), ...risks }]),
   );
   const transactions = new own.Transactions({ logger: SILENT, ...options, participants });
   return {

@@ -50,6 +50,7 @@ export interface Plan {
 export class Coordinator {
   readonly participants: Connections;
   readonly deadlocks: DeadlockDetector;
+  isClosed = false;
   private readonly directory: Directory;
   /**
    * Recovery has its own connections. In a shared pool, all connections could be taken by transactions that wait for
@@ -60,7 +61,6 @@ export class Coordinator {
   private readonly keys: KeyTables;
   private readonly ticker: NodeJS.Timeout;
   private recovered = 0;
-  private isClosed = false;
 
   constructor(own: readonly Candidate[], connections: number, logger: Log) {
     const directory = new Directory(own, logger);

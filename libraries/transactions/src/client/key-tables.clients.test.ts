@@ -1,9 +1,12 @@
 /** Idempotency keys in every database. tests/src/upgrade/transactions.clients.test.ts adds the earlier releases. */
 
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { beforeEach, test, type TestContext } from "node:test";
 
 import { until } from "@quorate/testkit/wait";
+import mysql from "mysql2";
+import pg from "pg";
 
 import { PooledClient, query } from "../enlist/pools.fixture.ts";
 import { addresses, administer, created } from "../participants/databases.fixture.ts";
@@ -185,4 +188,27 @@ test("a sweep spares a key that was used anew after the sweep had listed it", as
   const client = open(t, { a, m });
   await until(async () => (await client.run(async () => {}, { key: "other" }), swept.size === 2));
   assert.deepEqual(await counts("keys"), [2, 0, 2]);
+});
+
+test("neither a key nor its digest is in the text of a statement, when it is stored, looked up or swept", async (t) => {
+  // These are the calls that tracers wrap. `mysql2` shows them the values of `query` as part of the text.
+  const [ofPg, ofMysql] = [
+    t.mock.method(pg.Client.prototype, "query"),
+    t.mock.method(Object(mysql).Connection.prototype, "query"),
+  ];
+  const key = "ada@example.com";
+  const client = open(t, { a, m });
+  for (let count = 0; count < 2; count++) await client.run(insertInto("a"), { ...PATIENT, key });
+  for (const name of ["a", "m"] as const) await sql(name, `UPDATE ${KEYS[name]} SET at = at - INTERVAL '25' HOUR`);
+  await open(t, { a, m }).run(async () => {}, { ...PATIENT, key: "other" });
+  await until("the key is swept", async () => (await counts("keys")).join() === "1,0,1");
+  const texts = [...ofPg.mock.calls, ...ofMysql.mock.calls].map(({ arguments: [first, values] }) =>
+    JSON.stringify([Object(first).text ?? Object(first).sql ?? first, values]),
+  );
+  assert.match(texts.join(), /INSERT INTO quorate_tx.keys.*XA COMMIT|INSERT INTO quorate_tx.keys.*NO CHAIN/);
+  const digest = createHash("sha256").update(key).digest("hex");
+  assert.deepEqual(
+    texts.filter((text) => text.includes(key) || text.includes(digest)),
+    [],
+  );
 });

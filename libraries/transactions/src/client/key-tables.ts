@@ -5,6 +5,9 @@
  * One database would be cheaper, but all instances would have to agree on it, and they do not while a deployment
  * changes the list of participants. With a key in every database, two runs collide if they have any database in common.
  * That includes the runs of earlier releases, which use the table of only one.
+ *
+ * The tables hold a key's digest. It travels only as a parameter, because tracers and servers log the text of
+ * statements, and whoever has the digest of a key such as an email address can find the key by guessing.
  */
 
 import { createHash } from "node:crypto";
@@ -29,6 +32,7 @@ interface Database {
   readonly type: "postgres" | "mariadb";
   readonly schema: string;
   rows(text: string): Promise<readonly Readonly<Record<string, unknown>>[]>;
+  keyOwner(digest: string): Promise<TxId | undefined>;
   remove(table: string, column: string, values: readonly string[], condition: string): Promise<void>;
 }
 
@@ -68,11 +72,12 @@ export class KeyTables {
    * @throws the driver's error if the other transaction has committed
    */
   async insert(tx: Transaction, key: string, result: TxId, readOnly: Branch[]): Promise<void> {
-    const values = `('${digestOf(key)}', '${result}')`;
+    const values = [digestOf(key), result];
     for (const name of await this.inLockOrder()) {
       const { type, schema } = await this.database(name);
       const branch = await tx.writableBranch(name, type, readOnly);
-      await tx.noted(name, branch.write(`INSERT INTO ${schema}.keys (digest, tx) VALUES ${values}`));
+      const text = `INSERT INTO ${schema}.keys (digest, tx) VALUES (${type === "postgres" ? "$1, $2" : "?, ?"})`;
+      await tx.noted(name, branch.write(text, values));
     }
   }
 
@@ -90,10 +95,10 @@ export class KeyTables {
 
   private async read(name: string, digest: string): Promise<TxId | undefined> {
     const database = await this.database(name);
-    const [row] = await database.rows(`SELECT tx FROM ${database.schema}.keys WHERE digest = '${digest}'`);
+    const tx = await database.keyOwner(digest);
     // Ignore a failure to delete expired keys, because the next sweep deletes them too.
     if (performance.now() >= (this.sweepMs.get(name) ?? 0)) void this.sweep(name, database).catch(() => {});
-    return row && String(row["tx"]);
+    return tx;
   }
 
   private async sweep(name: string, database: Database): Promise<void> {

@@ -17,7 +17,6 @@ import { perform } from "../tasks.ts";
 import { TimeLimit } from "../time.ts";
 import {
   Deadlock,
-  earlyCommit,
   explained,
   HOOK_ADVICE,
   LostCommit,
@@ -28,6 +27,7 @@ import {
 } from "./aborted.ts";
 import { Contender, type Contention } from "./contender.ts";
 import type { Coordinator, Plan } from "./coordinator.ts";
+import { EarlyCommits } from "./early-commits.ts";
 import { endReadOnly, removeReadOnly } from "./read-only.ts";
 import type { RunCounts } from "./stats.ts";
 import type { Stop } from "./stop.ts";
@@ -130,6 +130,7 @@ export class Run<T> {
   private readonly databases: readonly string[];
   private readonly context: RunContext;
   private readonly contender: Contender;
+  private readonly earlyCommits = new EarlyCommits();
   private readonly level: BranchLimits["level"];
   private readonly plan: Plan;
   /** The `afterCommit` hooks of the attempt that has committed. */
@@ -165,6 +166,7 @@ export class Run<T> {
     } finally {
       this.job.hasEnded = true;
       this.count(result, span);
+      this.earlyCommits.follow(this.context.coordinator, this.context.logger);
     }
     const { tx, pending } = result;
     if (pending.length > 0) {
@@ -208,12 +210,12 @@ export class Run<T> {
       this.attempts++;
       try {
         stop.check();
+        // A retry would repeat the writes that an earlier attempt has committed early.
+        if (this.earlyCommits.needsCheck) await this.earlyCommits.ruleOut(deadlineMs, stop.signal);
         return (key === "" ? undefined : await this.earlierResult(deadlineMs)) ?? (await this.attempt(progress));
       } catch (error) {
-        // Any other error would tell the caller that nothing is committed, and a retry would repeat the committed
-        // writes.
-        const split = progress.tx?.enlistments.find(({ branch }) => branch?.mayHaveCommitted);
-        if (split !== undefined) throw earlyCommit(split.name, error);
+        // Any other error would tell the caller that nothing is committed.
+        await this.earlyCommits.check(progress.tx, error, deadlineMs);
         const { signal } = stop;
         signal.throwIfAborted();
         // A concurrent call with the same idempotency key may have committed first, and its changes may have caused

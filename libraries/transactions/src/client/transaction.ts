@@ -9,11 +9,12 @@ import { nameAt, txIdOf } from "@quorate/commit/ledger";
 import { Enlistment } from "../enlist/enlistment.ts";
 import type { Adapter, HandleOf, OrmName } from "../enlist/orm.ts";
 import { type captureContext, scopes } from "../enlist/pools.ts";
-import type { Database, DatabaseBranch } from "../participants/database-branch.ts";
+import { type Database, type DatabaseBranch, isDatabaseBranch } from "../participants/database-branch.ts";
 import type { Connections } from "../participants/directory.ts";
 import type { Link } from "../participants/link.ts";
 import type { OpenParticipant } from "../participants/open.ts";
 import { type Branch, type BranchLimits, hasCause, ParticipantError } from "../participants/participant.ts";
+import { type ParticipantRisk, refusalOf } from "../participants/risks.ts";
 import { isLockRefusal, isTemporary, Yielded } from "../participants/temporary.ts";
 import { deferred } from "../tasks.ts";
 import { ended, HOOK_ADVICE, type Waiting } from "./aborted.ts";
@@ -89,6 +90,8 @@ export interface Job<T> {
     readonly options: unknown;
   }[];
   readonly isStrict: boolean;
+  /** The `accept` option of each participant. */
+  readonly accepted: ReadonlyMap<string, readonly ParticipantRisk[]>;
   /** The `retry` option: whether `work` may be called more than once. */
   readonly mayRepeat: boolean;
   /** Whether the run's last attempt has ended. */
@@ -228,9 +231,14 @@ export class Transaction<T = unknown> {
     this.hooks.push(hook);
   }
 
-  /** Adds the branch that an ORM is about to begin on its connection. */
+  /**
+   * Adds the branch that an ORM is about to begin on its connection.
+   * @throws ParticipantError if the database has a risk that the application has not accepted
+   */
   addBranch(database: Database, link: Link): DatabaseBranch {
     const branch = database.branchOn(link, nameAt(database.name, this.id, this.decider), this.limits);
+    const refusal = this.refusalIn(branch, true);
+    if (refusal !== undefined) throw refusal;
     this.branches.set(database.name, Promise.resolve(branch));
     return branch;
   }
@@ -326,10 +334,33 @@ export class Transaction<T = unknown> {
 
   /** Begins a branch without an ORM. If `types` are given, the participant must have one of them. */
   begin(name: string, ...types: readonly Type[]): Promise<Branch> {
-    const begun = this.participant(name, ...types).then<Branch>((each) =>
-      each.begin(nameAt(name, this.id, this.decider), this.limits),
-    );
+    const begun = this.participant(name, ...types).then(async (each) => {
+      const branch: Branch = await each.begin(nameAt(name, this.id, this.decider), this.limits);
+      const refusal = isDatabaseBranch(branch) ? this.refusalIn(branch, false) : undefined;
+      if (refusal === undefined) return branch;
+      branch.abandon();
+      throw refusal;
+    });
     return this.noted(name, begun);
+  }
+
+  /**
+   * Returns an error if this attempt would expose a branch to a risk that is not accepted. The refused connection is
+   * closed, so the next run reads the server's settings again, which an operator may have changed by then.
+   * @param hasHandle - Whether the application can send statements to the branch, and so take locks there.
+   */
+  private refusalIn({ participant, risks }: DatabaseBranch, hasHandle: boolean): Error | undefined {
+    if (risks.length === 0) return undefined;
+    const { accepted } = this.job;
+    const prepares = participant !== this.decider;
+    const exposure = {
+      // At `SERIALIZABLE`, MariaDB keeps all its locks until the commit.
+      "early-unlock": prepares && hasHandle && this.limits.level === undefined,
+      "xa-in-binary-log": prepares,
+      // A database that is the only participant loses whole runs, as it loses ordinary transactions.
+      "lost-commits": accepted.size > 1,
+    };
+    return refusalOf(participant, risks, exposure, accepted.get(participant));
   }
 
   /**

@@ -19,6 +19,7 @@ import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 import type { Adapter, OrmName } from "../enlist/orm.ts";
 import { captureContext, scopes } from "../enlist/pools.ts";
 import { candidatesOf, type ParticipantAddress } from "../participants/directory.ts";
+import type { ParticipantRisk } from "../participants/risks.ts";
 import { ActiveList } from "../active-list.ts";
 import { ExpiringTimers } from "../tasks.ts";
 import { waitAndStop } from "../time.ts";
@@ -47,7 +48,8 @@ export interface TransactionsOptions<Participants extends Addresses = Addresses>
    * The databases and services by name. A database is `{ url, orm }`, and a service is a URL.
    *
    * The order of the databases matters: their transactions nest in it. The last is the innermost, so it commits first,
-   * and stores the decision. The others need prepared transactions.
+   * and stores the decision. The others need prepared transactions. A MariaDB, or a MySQL with a binary log, must be
+   * last, unless its entry has `accept`.
    */
   readonly participants: Participants;
   /**
@@ -83,6 +85,7 @@ const OPTIONS: OptionNames<TransactionsOptions> = {
 export class Transactions<Participants extends Addresses = Addresses> {
   private readonly coordinator: Coordinator;
   private readonly adapters = new Map<string, Adapter<unknown, unknown>>();
+  private readonly accepted = new Map<string, readonly ParticipantRisk[]>();
   private readonly isStrict: boolean;
   private readonly mayRepeat: boolean;
   /** The calls in progress, which `close` waits for, each with the object that stops it. */
@@ -108,6 +111,7 @@ export class Transactions<Participants extends Addresses = Addresses> {
       throw new TypeError("participants must include a database, which stores the commit decisions");
     }
     for (const [name, address] of Object.entries(participants)) {
+      this.accepted.set(name, (typeof address === "object" && address.accept) || []);
       // The cast is safe because the types of `run` let only this ORM's options reach it.
       if (typeof address === "object" && address.orm)
         this.adapters.set(name, address.orm.adapter as Adapter<unknown, unknown>);
@@ -158,7 +162,7 @@ export class Transactions<Participants extends Addresses = Addresses> {
    *   have committed: ask {@link outcome} before you repeat it, or use the `key` option. After any other error nothing
    *   was committed. That is the error of `work`, or a QuorateError: `aborted`, `participant`, `cancelled`, `closed`,
    *   or `unavailable` after `timeoutMs`. The one exception is a statement that commits by itself in a MariaDB or MySQL
-   *   that is the last database, such as `TRUNCATE`. The error then has the `outcome` `unknown`.
+   *   that is the last database and has a binary log, such as `TRUNCATE`. The error then has the `outcome` `unknown`.
    * @example
    * await transactions.run(async ({ shop, stock }) => {
    *   await shop.insert(orders).values({ item: "lamp" });
@@ -303,8 +307,9 @@ export class Transactions<Participants extends Addresses = Addresses> {
     const orms = used.map(([name, adapter]) => ({ name, adapter, options: own.get(name) }));
     const unused = [...own.keys()].find((name) => !using.includes(name));
     if (unused !== undefined) throw new TypeError(`with names ${unused}, which is no database that this run uses`);
+    const { isStrict, accepted } = this;
     // The cast is safe because the function gets a handle for each of these ORMs.
-    return { outside: captureContext(), work: work as Job<T>["work"], orms, isStrict: this.isStrict, mayRepeat };
+    return { outside: captureContext(), work: work as Job<T>["work"], orms, isStrict, accepted, mayRepeat };
   }
 
   private start<T>(job: Job<T>, options: TransactionRunOptions): Promise<Committed<T>> {

@@ -195,8 +195,8 @@ export class Enlistment implements WrapperOwner {
 
   private async begin(wrapper: ConnectionWrapper, sql: string): Promise<void> {
     this.wrapper = wrapper;
-    this.branch = this.tx.addBranch(this.database, wrapper.link);
     try {
+      this.branch = this.tx.addBranch(this.database, wrapper.link);
       await this.branch.begin(sql, this.preamble);
       this.isBeginning = false;
     } catch (error) {

@@ -8,6 +8,7 @@ import {
   fromMysql2,
   fromPg,
   type Orm,
+  type ParticipantRisk,
   type SqlTransactionOptions,
   Transactions,
   type TransactionsOptions,
@@ -24,6 +25,11 @@ export type Databases = Record<string, Enlisted<unknown>>;
 export type Orders = { orders: Enlisted<pg.PoolClient> };
 export type Stock = { stock: Enlisted<mysql.PoolConnection> };
 
+export interface PooledOptions extends Partial<TransactionsOptions> {
+  /** The risks that all databases accept. By default these are the risks of their order, so that any order can run. */
+  readonly accept?: readonly ParticipantRisk[];
+}
+
 /** A client that creates a pool for each database, and ends the pools when it closes. */
 export class PooledClient<Of extends Databases = Databases> extends Transactions<Of> {
   private readonly pools: { end(): Promise<void> }[];
@@ -34,7 +40,7 @@ export class PooledClient<Of extends Databases = Databases> extends Transactions
    */
   constructor(
     urls: Readonly<Record<keyof Of, string>>,
-    options: Partial<TransactionsOptions> = {},
+    { accept = ["early-unlock", "xa-in-binary-log"], ...options }: PooledOptions = {},
     poolUrls: Readonly<Record<string, string>> = {},
   ) {
     const { connections: max = 10 } = options;
@@ -44,7 +50,7 @@ export class PooledClient<Of extends Databases = Databases> extends Transactions
       url.startsWith("postgres")
         ? fromPg(kept(new pg.Pool({ connectionString: url, max }).on("error", () => {})))
         : fromMysql2(kept(mysql.createPool({ uri: url, connectionLimit: max })));
-    const all = Object.entries(urls).map(([name, url]) => [name, { url, orm: ormAt(poolUrls[name] ?? url) }]);
+    const all = Object.entries(urls).map(([name, url]) => [name, { url, accept, orm: ormAt(poolUrls[name] ?? url) }]);
     super({ ...options, participants: { ...options.participants, ...Object.fromEntries(all) } });
     this.pools = pools;
   }

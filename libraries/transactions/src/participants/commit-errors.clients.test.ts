@@ -19,9 +19,9 @@ function failCommit(t: TestContext, end: "COMMIT" | "ROLLBACK", fields: object):
   for (const method of ["rows", "send"] as const) {
     const real: (this: Link, sql: string) => Promise<unknown> = Reflect.get(Link.prototype, method);
     t.mock.method(Link.prototype, method, async function (this: Link, sql: string) {
-      if (typeof sql !== "string" || !/; COMMIT$|COMMIT AND NO CHAIN/.test(sql)) return real.call(this, sql);
+      if (typeof sql !== "string" || !/; COMMIT$|COMMIT AND NO CHAIN|ONE PHASE/.test(sql)) return real.call(this, sql);
       t.mock.restoreAll();
-      await real.call(this, sql.replace("COMMIT", end));
+      await real.call(this, end === "COMMIT" ? sql : sql.replace("COMMIT", end).replace(" ONE PHASE", ""));
       throw Object.assign(new Error("the commit has failed"), fields);
     });
   }

@@ -8,6 +8,7 @@ import type { Outcome, TxId } from "@quorate/commit";
 import { within } from "../time.ts";
 import type { Link } from "./link.ts";
 import { type Branch, type BranchLimits, hasCause } from "./participant.ts";
+import type { Risk } from "./risks.ts";
 
 /**
  * Whether a branch may have written anything. `unwritable` means that it is `READ ONLY`, so it cannot store a commit
@@ -51,6 +52,8 @@ export interface BranchOptions {
   readonly participant: string;
   readonly limits: BranchLimits;
   readonly explain: (error: unknown) => Error;
+  /** What the server's settings could get wrong, as they were when the connection was admitted. */
+  readonly risks: readonly Risk[];
 }
 
 export interface BlockedStatement {
@@ -75,6 +78,11 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
    * Whether one of the application's statements has ended the transaction, and so may have committed a part of the run.
    */
   mayHaveCommitted = false;
+  /**
+   * Asks the server whether one of the application's statements has committed a part of the run. It is set only while
+   * that is possible and the branch's own connection has not ruled it out. Call it after the rollback.
+   */
+  askEarlyCommit: (() => Promise<boolean>) | undefined;
   /** Is called once when the branch no longer needs its connection. */
   onEnd: (() => void) | undefined;
   protected readonly options: Options;
@@ -97,6 +105,10 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
 
   get participant(): string {
     return this.options.participant;
+  }
+
+  get risks(): readonly Risk[] {
+    return this.options.risks;
   }
 
   /**
@@ -131,8 +143,11 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
    */
   waitFor?(sessions: readonly string[]): Promise<boolean>;
 
-  /** Writes to one of our tables, after the application's last statement. */
-  abstract write(sql: string): Promise<unknown>;
+  /**
+   * Writes to one of our tables, after the application's last statement.
+   * @param values - The statement's parameters. They travel apart from its text, which tracers and servers log.
+   */
+  abstract write(sql: string, values?: readonly string[]): Promise<unknown>;
 
   /**
    * Reports whether the branch has written. If it has not, it needs no prepare before `settle`. Returns a promise only
@@ -174,10 +189,15 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
    */
   protected abstract cancel(): Promise<void>;
 
+  /** Whether we have asked the server to end the branch, or have given up its connection. */
+  protected get isOver(): boolean {
+    return this.settling !== undefined || this.hasEnded;
+  }
+
   /** Returns the connection for a further statement. After the end of the branch, that statement would commit alone. */
   protected activeLink(): Link {
     if (this.failure !== undefined) throw this.failure;
-    if (this.settling !== undefined || this.hasEnded) throw this.error("the transaction has ended");
+    if (this.isOver) throw this.error("the transaction has ended");
     return this.link;
   }
 
@@ -185,7 +205,8 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
   protected releaseLink(isClean: boolean): void {
     if (this.hasEnded) return;
     this.hasEnded = true;
-    this.isReusable = isClean && !this.isStale;
+    // A statement that commits may also leave state behind, as `LOCK TABLES` leaves its locks.
+    this.isReusable = isClean && !this.isStale && !this.mayHaveCommitted;
     if (!this.isReusable) this.link.destroy();
     this.onEnd?.();
   }

@@ -15,6 +15,7 @@ import { type Candidate, type Openable, type OpenParticipant, typeOf } from "./o
 import { hasCause, NO_TABLE } from "./participant.ts";
 import { Participants } from "./participants.ts";
 import { checkedPassword, type PasswordFunction } from "./passwords.ts";
+import { type ParticipantRisk, RISKS } from "./risks.ts";
 import { StrandedBranches } from "./stranded-branches.ts";
 
 export interface ParticipantAddress {
@@ -34,6 +35,16 @@ export interface ParticipantAddress {
    * function is called for each new connection, so it suits short-lived tokens.
    */
   readonly secret?: string | PasswordFunction;
+  /**
+   * The risks that you accept in this database. Without them, a run that would be exposed to one is refused.
+   *
+   * - `early-unlock`: a MariaDB that is not last frees its shared locks and gap locks before the later databases
+   *   commit.
+   * - `xa-in-binary-log`: a MariaDB or MySQL that is not last writes rows to its binary log before their outcome is
+   *   known, which misleads change feeds and restores, and can stop MariaDB's replicas.
+   * - `lost-commits`: the server has a setting, such as `fsync=off`, with which a crash or failover loses commits.
+   */
+  readonly accept?: readonly ParticipantRisk[] | undefined;
 }
 
 export interface Known extends Checked {
@@ -58,9 +69,9 @@ export function candidatesOf(
 ): readonly Candidate[] {
   return Object.entries(addresses).map(([name, address]) => {
     if (typeof address === "object")
-      checkOptionNames(address, { url: true, secret: true, orm: true }, `participants.${name}`);
+      checkOptionNames(address, { url: true, secret: true, orm: true, accept: true }, `participants.${name}`);
     // The address is undefined if it comes from an environment variable that is not set.
-    const { url = "", secret = "", orm } = typeof address === "string" ? { url: address } : { ...address };
+    const { url = "", secret = "", orm, accept = [] } = typeof address === "string" ? { url: address } : { ...address };
     if (!PARTICIPANT_NAME.test(name)) {
       throw new TypeError(`${name}: a name must have at most 32 lower-case letters, digits, - and _`);
     }
@@ -73,6 +84,9 @@ export function candidatesOf(
     }
     if (orm !== undefined && ["id", "http"].includes(name)) {
       throw new TypeError(`${name}: its handle would hide tx.${name}, so choose another name`);
+    }
+    if (!Array.isArray(accept) || accept.some((risk) => !RISKS.includes(risk))) {
+      throw new TypeError(`${name}: accept must be a list with some of these names: ${RISKS.join(", ")}`);
     }
     if (typeof secret === "function" && isDatabase) {
       return { name, type, url, secret: "", newPassword: checkedPassword(name, secret) };

@@ -13,7 +13,7 @@ import pg from "pg";
 import { Administration } from "../administration.ts";
 import type { DistributedTransaction, Transactions } from "../client/index.ts";
 import { addressOf, type Orders, PooledClient } from "../enlist/pools.fixture.ts";
-import { checkAt, newId, newTx, Observer } from "../observer.fixture.ts";
+import { newId, newTx, Observer } from "../observer.fixture.ts";
 import { Account, collecting } from "../services.fixture.ts";
 import { answerOf, shutDown } from "./participant.ts";
 import { PostgresParticipant } from "./postgres.ts";
@@ -208,14 +208,4 @@ test("recovery ends a branch for which VACUUM FULL waits, although the marker ro
   });
   observer.commit(tx, "orders");
   await vacuum;
-});
-
-test("a server with fsync=off causes a warning", async (t) => {
-  const check = () => checkAt(server.url, server.password);
-  assert.equal(await check(), "");
-  const admin = await connect(t);
-  await admin.query("ALTER SYSTEM SET fsync = off");
-  await admin.query("SELECT pg_reload_conf()");
-  await until("the setting applies", async () => (await check()) !== "");
-  assert.match(await check(), /^with fsync=off a crash .*: set fsync=on$/);
 });

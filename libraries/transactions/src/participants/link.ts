@@ -14,7 +14,7 @@ interface DriverConnection extends EventEmitter {
   release(error?: unknown): unknown;
   end(): Promise<void>;
   destroy(): void;
-  readonly connection?: { readonly stream: Duplex };
+  readonly connection?: EventEmitter & { readonly stream: Duplex };
   readonly pipeline?: boolean;
   getTransactionStatus?(): string | null;
   readonly stream?: Duplex;
@@ -91,11 +91,16 @@ export class Link {
     }
   }
 
-  /** Sends a request of ours, and resolves to the driver's result. */
-  send(query: unknown): Promise<unknown> {
+  /**
+   * Sends a request of ours, and resolves to the driver's result.
+   * @param values - Parameters, which reach the server apart from the text.
+   */
+  send(query: unknown, values?: readonly string[]): Promise<unknown> {
+    // In `mysql2` and `mariadb`, `query` would put the values into the text.
+    const method = values === undefined || this.driver === "pg" ? "query" : "execute";
     return new Promise((resolve, reject) => {
       const start = () =>
-        this.call("query", query, undefined, (error, result) => (error ? reject(error) : resolve(result)));
+        this.call(method, query, values, (error, result) => (error ? reject(error) : resolve(result)));
       // `pg` prints a warning if a third statement is queued, such as a rollback behind a probe and a query.
       if (this.driver === "pg" && this.running > 1) this.real.once("drain", start);
       else start();

@@ -2,13 +2,15 @@
  * A branch of a transaction in MariaDB or MySQL. These servers have no settings that end with a transaction. So the
  * branch saves those that it changes in user variables, and restores them at its end.
  *
- * A branch that prepares is an XA transaction. The deciding branch is an ordinary one, because a MariaDB with a binary
- * log brings an acknowledged `XA COMMIT … ONE PHASE` back from a crash as prepared. Unlike XA, an ordinary transaction
- * does not refuse the statements that end it, so the deciding branch has two guards:
+ * A branch is an XA transaction, because the server then refuses every statement that would end it, such as `TRUNCATE`.
+ * The exception is the deciding branch on a server with a binary log. Change feeds such as Maxwell do not understand XA
+ * there, and MariaDB brings an acknowledged `XA COMMIT … ONE PHASE` back from a crash as prepared. So that branch is an
+ * ordinary transaction. Nothing can prevent its implicit commit, but three guards limit the harm and reveal it:
  *
- * - Autocommit is off. So if the server rolls the transaction back, the statements queued behind that commit nothing.
- * - It begins with a savepoint, and decides only if that still exists. Nothing can prevent an implicit commit, as by
- *   `CREATE TABLE`, but the run then reports it, and the other databases roll back.
+ * - Autocommit is off. So if the transaction ends, the statements queued behind that commit nothing.
+ * - It begins with a savepoint, and decides only if that still exists.
+ * - It inserts a _witness_ row first, and deletes that just before its commit. A deadlock or a lost connection takes
+ *   the savepoint away too, but only an early commit lets another session see the witness.
  */
 
 import { randomUUID } from "node:crypto";
@@ -27,6 +29,7 @@ import {
 import { isServerError } from "./link.ts";
 import { blockedStatements } from "./mariadb-locks.ts";
 import { codeOf, hasCause } from "./participant.ts";
+import type { Risk } from "./risks.ts";
 
 /** The errors with which the server rolls back the whole transaction, and not only the statement. */
 const ROLLED_BACK = ["ER_LOCK_DEADLOCK", "ER_CHECKREAD"];
@@ -34,6 +37,7 @@ const ROLLED_BACK = ["ER_LOCK_DEADLOCK", "ER_CHECKREAD"];
 const DEADLOCKS = new Set([1213, 3058]);
 /** The error number for a savepoint that does not exist. */
 const NO_SAVEPOINT = 1305;
+const READ_ONLY_TRANSACTION = "ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION";
 const CHECK_SAVEPOINT = "RELEASE SAVEPOINT quorate_branch";
 /** Overrides the session's `completion_type`, with which an ordinary transaction's end may begin the next one. */
 const NO_CHAIN = "AND NO CHAIN NO RELEASE";
@@ -51,7 +55,10 @@ export interface MariaDbSession {
   readonly checksSnapshots: boolean;
   /** Whether a lock wait that times out rolls back the whole transaction. */
   readonly rollsBackOnTimeout: boolean;
+  /** Whether a deciding branch can be an XA transaction. */
+  readonly decidesInXa: boolean;
   readonly database: string;
+  readonly risks: readonly Risk[];
 }
 
 interface MariaDbBranchOptions extends BranchOptions, MariaDbSession {
@@ -59,19 +66,26 @@ interface MariaDbBranchOptions extends BranchOptions, MariaDbSession {
   readonly schema: string;
   /** Ends the session that holds a user lock. */
   readonly cancelSession: (sessionLock: string) => Promise<void>;
+  /** Reads, on another connection, whether a row of our table `branches` is committed. */
+  readonly hasRow: (branch: string) => Promise<boolean>;
   readonly waits: WaitReader;
 }
 
 export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
-  private xid = xid(this.options.tx, this.options.participant);
   /**
    * Whether this is the deciding branch. Only there does the transaction's name lack the deciding database's suffix.
    */
   private readonly decides = parseTxId(this.options.tx)?.decider === undefined;
-  /** Whether the savepoint of a deciding branch has yet to be checked. */
+  /** Whether the branch is an ordinary transaction, and not one of XA. */
+  private readonly isOrdinary = this.decides && !this.options.decidesInXa;
+  /** Whether the savepoint of an ordinary transaction has yet to be checked. */
   private hasSavepoint = false;
   /** The session takes a user lock of this name, by which mariadb-cancel.ts finds it. */
   private readonly sessionLock = randomUUID();
+  /** Recovery never looks for a deciding branch, so its name is random, and cannot be in use. */
+  private xid = xid(this.decides ? this.sessionLock : this.options.tx, this.options.participant);
+  /** The key of the witness row, if there is one. A row that was committed early is swept like any refusal. */
+  private witness: string | undefined;
   /** The statement that takes back our settings and user locks. */
   private restore = `SET @quorate = RELEASE_LOCK('${this.sessionLock}'), @quorate = RELEASE_LOCK(${OWN_LOCK})`;
   private sessionId: Promise<string | undefined> | undefined;
@@ -98,16 +112,18 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
     const access = /READ (ONLY|WRITE)/i.exec(`${sql}; ${preamble}`)?.[0];
     const modes = [limits.level && `ISOLATION LEVEL ${limits.level}`, access].filter(Boolean);
     // A read-only branch is never prepared. It leaves its name to the branch that stores the run's idempotency key.
-    if (access?.toUpperCase() === "READ ONLY") this.xid = xid(this.options.tx, `${this.participant} reads`);
+    if (!this.decides && access?.toUpperCase() === "READ ONLY")
+      this.xid = xid(this.options.tx, `${this.participant} reads`);
     if (modes.length > 0) await this.activeLink().send(`SET TRANSACTION ${modes.join()}`);
-    const start = this.decides ? ["START TRANSACTION", "SAVEPOINT quorate_branch"] : [`XA START ${this.xid}`];
-    for (const request of this.together(set, ...start)) await this.activeLink().send(request);
-    this.hasSavepoint = this.decides;
+    if (this.isOrdinary) await this.beginOrdinary(set);
+    else for (const request of this.together(set, `XA START ${this.xid}`)) await this.activeLink().send(request);
     if (/CONSISTENT SNAPSHOT/i.test(sql)) await this.activeLink().send(`SELECT 1 FROM ${schema}.identity`);
   }
 
   checkStatement(): Error | undefined {
+    const { witness, options } = this;
     this.isUsed = true;
+    if (witness !== undefined) this.askEarlyCommit ??= () => options.hasRow(witness);
     return this.failure;
   }
 
@@ -164,10 +180,10 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
     }
   }
 
-  write(sql: string): Promise<unknown> {
+  write(sql: string, values?: readonly string[]): Promise<unknown> {
     this.hasWritten = this.isUsed = true;
     return this.activeLink()
-      .send(sql)
+      .send(sql, values)
       .catch((error: unknown) => {
         // A deadlock also removes the savepoint, which must not be taken for an implicit commit.
         this.onResult(error);
@@ -193,9 +209,12 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
   async commit(markers: readonly string[] = []): Promise<CommitAnswer> {
     const link = this.activeLink();
     const mark = this.marking("decides", [branchId(this.options.tx, this.options.participant), ...markers]);
+    const { witness, options } = this;
+    const removal = witness === undefined ? [] : [`DELETE FROM ${options.schema}.branches WHERE branch = '${witness}'`];
     this.hasSavepoint = false;
     try {
-      await this.end(CHECK_SAVEPOINT, mark, `COMMIT ${NO_CHAIN}`);
+      if (this.isOrdinary) await this.end(CHECK_SAVEPOINT, ...removal, mark, `COMMIT ${NO_CHAIN}`);
+      else await this.end(mark, `XA END ${this.xid}`, `XA COMMIT ${this.xid} ONE PHASE`);
     } catch (error) {
       if (Object(error).errno === NO_SAVEPOINT) throw this.onEarlyEnd();
       // Only the marker row can be a duplicate, and it is inserted before the `COMMIT`.
@@ -216,7 +235,7 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
       await this.activeLink().send(`DELETE FROM ${this.options.schema}.branches WHERE branch IS NULL LIMIT 0`);
       return this.isUsed ? "written" : "unwritten";
     } catch (error) {
-      if (codeOf(error) === "ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION") return "unwritable";
+      if (codeOf(error) === READ_ONLY_TRANSACTION) return "unwritable";
       throw error;
     }
   }
@@ -237,6 +256,20 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
     return this.options.cancelSession(this.sessionLock);
   }
 
+  /** @param set - The statement that makes the branch's settings. */
+  private async beginOrdinary(set: string): Promise<void> {
+    const witness = `${this.options.tx}.${this.sessionLock}`;
+    const start = [set, "START TRANSACTION", "SAVEPOINT quorate_branch", this.marking("refused", [witness])];
+    try {
+      for (const request of this.together(...start)) await this.activeLink().send(request);
+      this.witness = witness;
+    } catch (error) {
+      // A read-only transaction refuses the witness, and needs none, because it has no writes to commit.
+      if (codeOf(error) !== READ_ONLY_TRANSACTION) throw error;
+    }
+    this.hasSavepoint = true;
+  }
+
   /**
    * Ends a branch that is not prepared. If its run has committed, the branch has written nothing, so nothing is lost.
    */
@@ -244,16 +277,19 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
     const { link } = this;
     if (this.hasSavepoint && this.isUsed) {
       this.hasSavepoint = false;
-      await link.send(CHECK_SAVEPOINT).catch((error) => Object(error).errno === NO_SAVEPOINT && this.onEarlyEnd());
+      await link.send(CHECK_SAVEPOINT).then(
+        () => (this.askEarlyCommit = undefined),
+        (error) => Object(error).errno === NO_SAVEPOINT && this.onEarlyEnd(),
+      );
     }
     // `XA END` fails if the server chose the branch as a deadlock victim. The branch then only needs its rollback.
-    if (!this.decides) await link.send(`XA END ${this.xid}`).catch(() => {});
-    await link.send(this.decides ? `ROLLBACK ${NO_CHAIN}` : `XA ROLLBACK ${this.xid}`);
+    if (!this.isOrdinary) await link.send(`XA END ${this.xid}`).catch(() => {});
+    await link.send(this.isOrdinary ? `ROLLBACK ${NO_CHAIN}` : `XA ROLLBACK ${this.xid}`);
     await link.send(this.restore);
   }
 
   /**
-   * Fails a deciding branch whose transaction has ended too early. Unless an error explains that, it may have
+   * Fails an ordinary transaction that has ended too early. Unless an error explains that, it may have
    * committed.
    */
   private onEarlyEnd(): Error {
@@ -261,8 +297,8 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
     return (this.failure ??= this.error("a statement has ended the transaction"));
   }
 
-  /** Returns the statement that inserts the marker rows, which later prove that the branch committed. */
-  private marking(state: "follows" | "decides", markers: readonly string[]): string {
+  /** Returns the statement that inserts rows into `branches`, which later prove that the branch committed. */
+  private marking(state: "follows" | "decides" | "refused", markers: readonly string[]): string {
     const rows = markers.map((name) => `('${name}', '${state}')`);
     return `INSERT INTO ${this.options.schema}.branches (branch, state) VALUES ${rows.join(", ")}`;
   }

@@ -454,13 +454,6 @@ test("destroy ends the calls on a connection that hangs", async (t) => {
 
 test("a query without an answer frees its place in the pool", assertFreesPool);
 
-test("a server that does not sync its commits causes a warning", async (t) => {
-  assert.deepEqual(await participant.warnings(false), []);
-  t.after(() => admin.query("SET GLOBAL innodb_flush_log_at_trx_commit = 1"));
-  await admin.query("SET GLOBAL innodb_flush_log_at_trx_commit = 2");
-  assert.match((await participant.warnings(false)).join(), /set innodb_flush_log_at_trx_commit=1$/);
-});
-
 test("a read of marker rows stops waiting for a table lock", onlyMariaDb, async (t) => {
   await admin.query("LOCK TABLES quorate_bank.branches WRITE");
   t.after(() => admin.query("UNLOCK TABLES"));

@@ -56,14 +56,6 @@ test("a branch releases every user lock that it has taken, so that none stays on
   }
 });
 
-test("a server with a binary log gets its warning only if it may have to prepare", async (t) => {
-  const stock = new MariaDbParticipant({ name: "stock", url: "mysql://db/stock", password: undefined, connections: 1 });
-  t.after(() => stock.close());
-  t.mock.method(stock, "rows", async () => [{ Variable_name: "log_bin", Value: "ON" }]);
-  assert.deepEqual(await stock.warnings(false), []);
-  assert.match((await stock.warnings(true)).join(), /change feed/);
-});
-
 test("destroy also ends a connection that is still logging in, so that it does not keep the process alive", async (t) => {
   const server = createServer((socket) => socket.on("error", () => {}).resume());
   t.after(() => server.close());

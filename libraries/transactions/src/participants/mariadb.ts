@@ -22,7 +22,6 @@ import { createPool, type Pool, type PoolConnection, type RowDataPacket } from "
 
 import { within } from "../time.ts";
 import { beginOwn, type Database } from "./database-branch.ts";
-import { MARIADB_VARIABLES, mariaDbWarnings } from "./durability.ts";
 import { checkIdentity, otherPool } from "./identity.ts";
 import { Link } from "./link.ts";
 import { endOf, MariaDbBranch, type MariaDbSession, seconds, xid } from "./mariadb-branch.ts";
@@ -42,6 +41,7 @@ import {
   withPassword,
 } from "./participant.ts";
 import { useMysqlPassword } from "./passwords.ts";
+import { MARIADB_VARIABLES, mariaDbRisks } from "./risks.ts";
 import { mariaDbSchema, needsUpgrade, schemaError, schemaStatements, statementsFor } from "./schema.ts";
 
 /**
@@ -79,7 +79,8 @@ const REMEDIES: Readonly<Record<string, string>> = {
   PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED: NO_FULL_LOGIN,
 };
 
-type Statement = readonly [text: string, values?: readonly unknown[]];
+/** With `isBound`, the values are strings that must stay out of the text, and become parameters on the server. */
+type Statement = readonly [text: string, values?: readonly unknown[], isBound?: boolean];
 
 interface IdentityRow extends RowDataPacket {
   readonly identity: string;
@@ -199,11 +200,6 @@ export class MariaDbParticipant implements Participant, Database {
       await this.rows(statement);
   }
 
-  async warnings(mayPrepare: boolean): Promise<readonly string[]> {
-    const rows = await this.rows<{ Variable_name: string; Value: string } & RowDataPacket>(MARIADB_VARIABLES);
-    return mariaDbWarnings(new Map(rows.map((row) => [row.Variable_name, row.Value])), mayPrepare);
-  }
-
   async inDoubt(): Promise<readonly TxId[]> {
     // An XA name has two parts: the transaction, then the participant.
     const branches = (await this.preparedBranches()).map(({ data, gtrid_length: length }) => {
@@ -298,10 +294,16 @@ export class MariaDbParticipant implements Participant, Database {
    */
   async remove(table: string, column: string, values: readonly string[], condition: string = "true"): Promise<void> {
     const text = `DELETE FROM ${this.schema}.${table} WHERE ${column} = ? AND ${condition}`;
-    const deletions = values.map((value): Statement => [text, [value]]);
+    const deletions = values.map((value): Statement => [text, [value], true]);
     // If the connection hangs, the server would keep the locks for hours, and later removals would wait for them.
     const limit: Statement = [`SET SESSION wait_timeout = ${seconds(this.queryMs)}`];
     await this.query([limit, ["BEGIN"], ...deletions, ["COMMIT"]]);
+  }
+
+  /** Returns the transaction that has committed with an idempotency key of this digest, if any. */
+  async keyOwner(digest: string): Promise<TxId | undefined> {
+    const [row] = await this.query([[`SELECT tx FROM ${this.schema}.keys WHERE digest = ?`, [digest], true]]);
+    return row && String(row["tx"]);
   }
 
   async decide(tx: TxId): Promise<Outcome> {
@@ -351,7 +353,10 @@ export class MariaDbParticipant implements Participant, Database {
   branchOn(link: Link, tx: TxId, limits: BranchLimits): MariaDbBranch {
     const { name: participant, schema, cancelSession, waits } = this;
     const [session, explain] = [this.admitted.get(link.session)!, (error: unknown) => this.explain(error)];
-    return new MariaDbBranch({ link, tx, participant, schema, limits, explain, cancelSession, waits, ...session });
+    const hasRow = async (branch: string) =>
+      (await this.quickRows(`${LIMITED_SELECT} 1 FROM ${this.branches} WHERE branch = ?`, [branch])).length > 0;
+    const options = { link, tx, participant, schema, limits, explain, cancelSession, hasRow, waits };
+    return new MariaDbBranch({ ...options, ...session });
   }
 
   /** Begins a branch on a connection of our own. @throws ParticipantError */
@@ -377,13 +382,17 @@ export class MariaDbParticipant implements Participant, Database {
       checkIdentity({ name, identity }, (await this.rows<IdentityRow>(this.identityQuery))[0]?.identity);
       throw otherPool(name);
     }
-    const [check] = await link.rows("SHOW VARIABLES LIKE 'innodb_snapshot_isolation'");
+    const variables = new Map((await link.rows(MARIADB_VARIABLES)).map(([key = "", value = ""]) => [key, value]));
+    const isOn = (variable: string): boolean => variables.get(variable) === "ON";
     if (autocommit === "0") await link.send("COMMIT");
     return {
       isMariaDb: version.includes("MariaDB"),
-      checksSnapshots: check?.[1] === "ON",
+      checksSnapshots: isOn("innodb_snapshot_isolation"),
       rollsBackOnTimeout: onTimeout === "1",
+      // Galera has no XA transactions.
+      decidesInXa: !isOn("log_bin") && !isOn("wsrep_on"),
       database,
+      risks: mariaDbRisks(variables),
     };
   }
 
@@ -478,8 +487,10 @@ export class MariaDbParticipant implements Participant, Database {
       await connection.query("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ");
       const [mode] = await connection.query<RowDataPacket[]>(READ_ONLY);
       let rows: Row[] = [];
-      for (const [text, values = []] of statements) {
-        [rows] = await connection.query<Row[]>(text, [...values]);
+      for (const [text, values = [], isBound] of statements) {
+        [rows] = await (isBound
+          ? connection.execute<Row[]>(text, values.map(String))
+          : connection.query<Row[]>(text, [...values]));
         timer.refresh();
       }
       // Do not reuse a connection to a read-only server, which is a replica. Recovery's reads would keep succeeding

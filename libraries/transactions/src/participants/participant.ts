@@ -26,7 +26,7 @@ export interface Participant extends Promised<Resource> {
    */
   check(): Promise<string>;
   /**
-   * Settings that may lose or refuse work, each with its remedy.
+   * Settings with which some runs will be refused, each with its remedy.
    * @param mayPrepare - Whether another database is listed after this one, so that its branches may have to prepare.
    */
   warnings?(mayPrepare: boolean): Promise<readonly string[]>;

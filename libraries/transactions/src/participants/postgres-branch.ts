@@ -11,6 +11,7 @@ import { cancelInPostgres } from "./postgres-cancel.ts";
 import { endingIn } from "./postgres-endings.ts";
 import { AS_LOGIN, BLOCKED, claimKey, TAKE_TICKET } from "./postgres-locks.ts";
 import { postgresRequest } from "./postgres-request.ts";
+import type { Risk } from "./risks.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
 
 /** SQL that asks whether the branch has written. A row lock counts as a write. */
@@ -20,7 +21,7 @@ const VOTE = `SELECT CASE WHEN txid_current_if_assigned() IS NOT NULL THEN 'writ
  * Ends the application's part of the transaction. Its deferred triggers fire first, so that they still see its role.
  * Our tables need the login's role, and a prepared transaction can be ended only by the role that has prepared it.
  */
-const END_USER_WORK = `SET CONSTRAINTS ALL IMMEDIATE; ${AS_LOGIN}`;
+const END_USER_WORK = ["SET CONSTRAINTS ALL IMMEDIATE", AS_LOGIN];
 /** The statement that makes the commit wait for the disk, even if the session has turned `synchronous_commit` off. */
 const DURABLE =
   "SELECT set_config('synchronous_commit', 'local', true) WHERE current_setting('synchronous_commit') = 'off'";
@@ -42,6 +43,12 @@ export interface PostgresSession {
   /** Whether the connection leads through a pooler, which announces a process id of its own at the login. */
   readonly isPooled: boolean;
   readonly hasUserTimeout: boolean;
+  /**
+   * Whether a backslash escapes a quote in any string, as it does with `standard_conforming_strings` off. The server
+   * reports each change of that setting.
+   */
+  readonly hasEscapes: () => boolean;
+  readonly risks: readonly Risk[];
 }
 
 export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSession> {
@@ -78,7 +85,7 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
 
   checkStatement(sql: string): Error | undefined {
     this.comment = "";
-    const ending = endingIn(sql);
+    const ending = endingIn(sql, this.options.hasEscapes());
     if (ending !== undefined) this.failure ??= this.error(`${ending} is refused: run() commits all participants`);
     return this.failure;
   }
@@ -88,9 +95,12 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
     const { command, rowCount } = Object(result);
     this.hasWritten ||= WRITES.has(command) && rowCount !== 0;
     this.isUsed ||= !LOCK_FREE.has(command);
-    // With `standard_conforming_strings` off, a text can hide its `COMMIT` from `checkStatement`.
-    if (this.link.real.getTransactionStatus!() === "I")
-      this.failure ??= this.error("the application has ended the transaction");
+    // The server's own report reveals an end that `checkStatement` could not see, as in a query object without a text.
+    const hasCommitted = Array.isArray(result) && result.some((each) => each.command === "COMMIT");
+    if (this.isOver || !(hasCommitted || command === "COMMIT" || this.link.real.getTransactionStatus!() === "I"))
+      return;
+    this.mayHaveCommitted = true;
+    this.failure ??= this.error("the application has ended the transaction");
   }
 
   async blocked(): Promise<readonly BlockedStatement[]> {
@@ -109,9 +119,13 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
     if (comment !== this.comment) await this.activeLink().send((this.comment = comment));
   }
 
-  write(sql: string): Promise<unknown> {
+  async write(sql: string, values: readonly string[] = []): Promise<unknown> {
+    const link = this.activeLink();
     this.hasWritten = true;
-    return this.activeLink().send(`${END_USER_WORK}; ${sql}`);
+    if (!link.real.pipeline) return link.send(postgresRequest([...END_USER_WORK, [sql, values]]));
+    // In its pipeline mode, `pg` accepts only its own class of query.
+    await link.send(END_USER_WORK.join("; "));
+    return this.activeLink().send(sql, values);
   }
 
   async claim(): Promise<void> {
@@ -205,7 +219,7 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
 
 /** Returns the statements that insert marker rows. */
 function marking(state: "follows" | "decides", markers: readonly string[]): string {
-  return `${END_USER_WORK}; INSERT INTO quorate_tx.branches VALUES ${markers.map((name) => `('${name}', '${state}')`).join()}`;
+  return `${END_USER_WORK.join("; ")}; INSERT INTO quorate_tx.branches VALUES ${markers.map((name) => `('${name}', '${state}')`).join()}`;
 }
 
 /** Converts a timeout as `SHOW` prints it, such as `200ms`. `0` means no limit, and days exceed any of ours. */

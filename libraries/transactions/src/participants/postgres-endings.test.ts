@@ -29,3 +29,8 @@ test("only the first words of a statement of PostgreSQL end the transaction", ()
   }
   assert.ok(endingIn(String.raw`SELECT E'\''; COMMIT; SELECT ''`));
 });
+
+test("a backslash escapes a quote in a plain string only if the server says so", () => {
+  const [hidden, harmless] = [String.raw`SELECT '\''; COMMIT; SELECT ''`, String.raw`SELECT 'C:\', '; commit'`];
+  assert.deepEqual([endingIn(hidden, true), endingIn(harmless, false)], ["COMMIT", undefined]);
+});

@@ -1,5 +1,8 @@
 import type pg from "pg";
 
+/** A statement, or a statement and its parameters. */
+export type Statement = string | readonly [text: string, values: readonly string[]];
+
 /**
  * Several statements of ours in one request to PostgreSQL. Its result is their rows as text. A query of the driver
  * would build a result object for each statement, which costs more than the server needs to run most of them.
@@ -11,7 +14,7 @@ class PostgresRequest {
   callback: ((error: unknown, rows?: unknown) => void) | undefined;
   /** Tracers read the statements from this member. */
   readonly text: string;
-  readonly statements: readonly string[] | undefined;
+  readonly statements: readonly Statement[] | undefined;
   readonly rows: unknown[] = [];
   readonly submit = submit;
   readonly handleRowDescription = ignore;
@@ -21,23 +24,28 @@ class PostgresRequest {
   readonly handleError = handleError;
   readonly handleReadyForQuery = handleReadyForQuery;
 
-  constructor(sql: string | readonly string[]) {
+  constructor(sql: string | readonly Statement[]) {
     this.statements = typeof sql === "string" ? undefined : sql;
-    this.text = typeof sql === "string" ? sql : sql.join("; ");
+    this.text =
+      typeof sql === "string" ? sql : sql.map((each) => (typeof each === "string" ? each : each[0])).join("; ");
   }
 }
 
-/** @param sql - A list is sent in the extended protocol. Unlike one text, it may include `COMMIT PREPARED`. */
-export function postgresRequest(sql: string | readonly string[]): object {
+/**
+ * @param sql - A list is sent in the extended protocol. Unlike one text, it may include `COMMIT PREPARED` and
+ *   parameters.
+ */
+export function postgresRequest(sql: string | readonly Statement[]): object {
   return new PostgresRequest(sql);
 }
 
 function submit(this: PostgresRequest, connection: pg.Connection): void {
   if (this.statements === undefined) return connection.query(this.text);
   connection.stream.cork();
-  for (const text of this.statements) {
+  for (const statement of this.statements) {
+    const [text, values] = typeof statement === "string" ? [statement, []] : statement;
     connection.parse({ name: "", text, types: [] }, true);
-    connection.bind({}, true);
+    connection.bind({ values: [...values] }, true);
     connection.execute({}, true);
   }
   connection.sync();

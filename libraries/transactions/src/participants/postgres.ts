@@ -17,13 +17,13 @@ import pg from "pg";
 
 import { within } from "../time.ts";
 import { beginOwn, type Database, type WaitReader } from "./database-branch.ts";
-import { lossWarning } from "./durability.ts";
 import { checkIdentity, otherPool } from "./identity.ts";
 import { Link } from "./link.ts";
 import { OldMarkers } from "./old-markers.ts";
 import {
   type BranchLimits,
   codeOf,
+  destroyAfter,
   hasCause,
   NO_TABLE,
   type Participant,
@@ -42,6 +42,8 @@ import {
   resultWithin,
 } from "./postgres-branch.ts";
 import { AS_LOGIN, claimKey, postgresWaits } from "./postgres-locks.ts";
+import { postgresRequest, type Statement } from "./postgres-request.ts";
+import { lostCommits } from "./risks.ts";
 import { POSTGRES_SCHEMA, schemaError, TRANSACTION_TABLES } from "./schema.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
 
@@ -69,10 +71,11 @@ const READ_LOCK_MS = 2000;
  * Makes a statement read marker rows in the order of their keys. The planner would often read the whole table for a
  * batch.
  */
-const BY_KEY = "SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off";
+const BY_KEY = ["SET LOCAL enable_seqscan = off", "SET LOCAL enable_bitmapscan = off"];
 /** Describes a session. All columns are text, because the application may have replaced the driver's parsers. */
 const SESSION = `${AS_LOGIN}; SELECT (${IDENTITY}), current_user::text, pg_backend_pid()::text,
-  current_setting('server_version_num')`;
+  current_setting('server_version_num'), current_setting('fsync') AS fsync,
+  current_setting('standard_conforming_strings') AS strings`;
 const CONNECT_MS = 5000;
 
 /** Remedies by SQLSTATE. */
@@ -130,7 +133,7 @@ export class PostgresParticipant implements Participant, Database {
     this.oldMarkers = new OldMarkers(name, {
       name: "quorate_tx.branches",
       literal: (text) => pg.escapeLiteral(text),
-      rows: (text) => this.rows(`${BY_KEY}; ${text}`),
+      rows: (text) => this.rows([...BY_KEY, text].join("; ")),
       remove: (branches) => this.remove("branches", "branch", branches),
     });
     this.pool = new pg.Pool({
@@ -179,13 +182,8 @@ export class PostgresParticipant implements Participant, Database {
   }
 
   async warnings(mayPrepare: boolean): Promise<readonly string[]> {
-    const [row] = await this.rows<{ fsync: string; slots: string }>(
-      "SELECT current_setting('fsync') AS fsync, current_setting('max_prepared_transactions') AS slots",
-    );
-    return [
-      ...(row?.fsync === "off" ? [lossWarning("fsync=off", "crash", "fsync=on")] : []),
-      ...(mayPrepare && row?.slots === "0" ? [PREPARED_OFF] : []),
-    ];
+    const [row] = await this.rows<{ slots: string }>("SELECT current_setting('max_prepared_transactions') AS slots");
+    return mayPrepare && row?.slots === "0" ? [PREPARED_OFF] : [];
   }
 
   async inDoubt(): Promise<readonly TxId[]> {
@@ -243,8 +241,14 @@ export class PostgresParticipant implements Participant, Database {
 
   /** Deletes rows from one of our tables by their primary key, if they meet a condition. */
   async remove(table: string, column: string, values: readonly string[], condition: string = "true"): Promise<void> {
-    const list = values.map(pg.escapeLiteral).join();
-    await this.rows(`${BY_KEY}; DELETE FROM quorate_tx.${table} WHERE ${column} IN (${list}) AND ${condition}`);
+    const text = `DELETE FROM quorate_tx.${table} WHERE ${column} = ANY(string_to_array($1, ' ')) AND ${condition}`;
+    // Neither digests nor the names of branches contain a space.
+    await this.boundRows(...BY_KEY, [text, [values.join(" ")]]);
+  }
+
+  /** Returns the transaction that has committed with an idempotency key of this digest, if any. */
+  async keyOwner(digest: string): Promise<TxId | undefined> {
+    return (await this.boundRows(["SELECT tx FROM quorate_tx.keys WHERE digest = $1", [digest]]))[0]?.[0];
   }
 
   async decide(tx: TxId): Promise<Outcome> {
@@ -282,7 +286,7 @@ export class PostgresParticipant implements Participant, Database {
     const [row = []] = await within(performance.now() + limitMs, link.rows(SESSION)).catch((error: unknown) =>
       hasCause(error, ...NO_TABLE) ? [] : Promise.reject(error),
     );
-    const [identity, role = "", pid = "", version] = row;
+    const [identity, role = "", pid = "", version, fsync, strings] = row;
     if (this.identity !== undefined && identity !== this.identity) {
       // The pool is not to blame if the database at our own address was replaced too.
       const [own] = await this.rows<{ identity: string }>(IDENTITY);
@@ -293,7 +297,17 @@ export class PostgresParticipant implements Participant, Database {
     if (!isOwn && !this.owners.has(role)) await this.checkOwner(role);
     const isPooled = Number(pid) !== Reflect.get(link.real, "processID");
     if (isPooled && !isOwn) this.checkPool(link);
-    this.admitted.set(link.session, { pid, isPooled, hasUserTimeout: Number(version) >= 120_000 });
+    let hasEscapes = strings === "off";
+    link.real.connection!.on("parameterStatus", ({ parameterName, parameterValue }: Record<string, string>) => {
+      if (parameterName === "standard_conforming_strings") hasEscapes = parameterValue === "off";
+    });
+    this.admitted.set(link.session, {
+      pid,
+      isPooled,
+      hasUserTimeout: Number(version) >= 120_000,
+      hasEscapes: () => hasEscapes,
+      risks: fsync === "off" ? [lostCommits("fsync=off", "crash", "fsync=on")] : [],
+    });
   }
 
   branchOn(link: Link, tx: TxId, limits: BranchLimits): PostgresBranch {
@@ -366,6 +380,16 @@ export class PostgresParticipant implements Participant, Database {
     return (await this.query<Row>(`SET LOCAL lock_timeout = ${lockMs}; ${text}`)).rows;
   }
 
+  /** Runs statements with parameters in one request and one transaction, and returns their rows as text. */
+  private boundRows(...statements: readonly Statement[]): Promise<readonly (readonly string[])[]> {
+    const request = postgresRequest(["BEGIN", `SET LOCAL lock_timeout = ${this.queryMs}`, ...statements, "COMMIT"]);
+    return this.withClient(async (client) => {
+      const timer = destroyAfter(client.connection.stream, this.queryMs);
+      // The cast is safe because this is the result of such a request.
+      return (await new Link(client).send(request).finally(() => clearTimeout(timer))) as string[][];
+    });
+  }
+
   /**
    * Runs one of recovery's reads. If the server vanishes without closing the connection, a long timeout would keep
    * recovery waiting after the server is back.
@@ -375,17 +399,18 @@ export class PostgresParticipant implements Participant, Database {
     return (await this.query<Row>(`SET LOCAL lock_timeout = ${READ_LOCK_MS}; ${text}`, limitMs)).rows;
   }
 
+  private query<Row extends pg.QueryResultRow>(text: string, limitMs = this.queryMs): Promise<pg.QueryResult<Row>> {
+    return this.withClient((client) => resultWithin<Row>(client, text, limitMs));
+  }
+
   /**
-   * Runs SQL on a pooled connection, which is discarded after an error.
+   * Calls `task` with a pooled connection, which is discarded after an error.
    * @throws ParticipantError, whose cause is the driver's error
    */
-  private async query<Row extends pg.QueryResultRow>(
-    text: string,
-    limitMs = this.queryMs,
-  ): Promise<pg.QueryResult<Row>> {
+  private async withClient<Result>(task: (client: pg.PoolClient) => Promise<Result>): Promise<Result> {
     const client = await this.connect().catch((error: unknown) => Promise.reject(this.explain(error)));
     try {
-      const result = await resultWithin<Row>(client, text, limitMs);
+      const result = await task(client);
       client.release();
       return result;
     } catch (error) {
