@@ -2,6 +2,7 @@
 
 import fs from "node:fs";
 
+import { readTextFile } from "@quorate/net/text-file";
 import { reasonOf } from "@quorate/server/settings";
 import { ethereumPackageFault } from "@quorate/ethereum/service";
 import * as v from "valibot";
@@ -169,7 +170,9 @@ export async function key(
   const { addressOf, newKey, writeKeystore } = await loadEthereum();
   const secret = newKey();
   try {
-    const password = fs.readFileSync(passwordFile, "utf8").trimEnd();
+    const password = readTextFile(passwordFile).trimEnd();
+    if (password === "")
+      throw new Error(`${passwordFile} is empty, so the key would be unprotected: write a password into it`);
     fs.writeFileSync(file, await writeKeystore(secret, password), { flag: "wx", mode: 0o600 });
   } catch (error) {
     throw new CliError({ code: "usage", reason: reasonOf(error) });

@@ -21,6 +21,10 @@ test("ethers reads a keystore of this package, and this package one of ethers", 
   const options = { scrypt: { N: 1024 } };
   const theirs = await encryptKeystoreJson({ address, privateKey }, "pässword", options);
   assert.deepEqual(Buffer.from(await readKeystore(theirs, "pässword")), key);
+  await assert.rejects(readKeyFile(theirs, "other"), /password is wrong/);
+  // Earlier releases encrypted a key with the byte order mark of the password's file.
+  const marked = await encryptKeystoreJson({ address, privateKey }, "\uFEFFsecret", options);
+  assert.deepEqual(Buffer.from(await readKeyFile(marked, "secret")), key);
   await assert.rejects(readKeystore(theirs, "other"), /password is wrong/);
 });
 

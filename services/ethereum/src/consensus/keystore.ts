@@ -10,7 +10,9 @@
  */
 export async function readKeyFile(text: string, password: string): Promise<Uint8Array> {
   const digits = /^(?:0x)?([\da-f]{64})$/i.exec(text.trim())?.[1];
-  return digits === undefined ? readKeystore(text, password) : Buffer.from(digits, "hex");
+  if (digits !== undefined) return Buffer.from(digits, "hex");
+  // Earlier releases took a password file's byte order mark as part of the password, and their keystores must open.
+  return readKeystore(text, password).catch(() => readKeystore(text, `\uFEFF${password}`));
 }
 
 /**

@@ -192,3 +192,18 @@ test("a consortium can add transitions and a later hardfork to its file without 
   const development = planOf(later, { chain: "dev" });
   assert.deepEqual([development.rules.hardfork, development.transitions], ["osaka", []]);
 });
+
+test("a genesis file may begin with a byte order mark, must be UTF-8, and its mistakes have a line", () => {
+  const withContent = (content: string | Uint8Array): EthereumSettings => {
+    const all = given({}, { chain: "bft" });
+    writeFileSync(all.genesisFile, content);
+    return all;
+  };
+  const text = '{\n  "config": { "chainId": 5 }\n}';
+  const plain = fixedSettings(withContent(text));
+  assert.equal(plain["--chain-id"], "5");
+  assert.deepEqual(fixedSettings(withContent(`\uFEFF${text}`)), plain);
+  assert.throws(() => chainPlanOf(withContent(Buffer.from(`\uFEFF${text}`, "utf16le"))), /is not UTF-8/);
+  assert.throws(() => chainPlanOf(withContent(text.replace("5", "five"))), /in line 2/);
+  assert.throws(() => chainPlanOf(withContent(text.replace("5", "5,"))), /line 2/);
+});

@@ -3,8 +3,7 @@
  * do, they must agree, because neither should override the other in silence.
  */
 
-import { readFileSync } from "node:fs";
-
+import { readTextFile } from "@quorate/net/text-file";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 
 import type { Genesis } from "../execution/genesis-state.ts";
@@ -82,7 +81,7 @@ export function genesisOf(
 export function fixedSettings(given: EthereumSettings): Readonly<Record<string, string>> {
   try {
     const { kind, validators, rules, timing, genesis } = chainPlanOf(given);
-    const text = given.genesisFile === "" ? "" : readFileSync(given.genesisFile, "utf8");
+    const text = given.genesisFile === "" ? "" : readTextFile(given.genesisFile);
     return {
       "--chain": kind,
       "--chain-id": String(rules.chainId),
@@ -119,7 +118,7 @@ function withoutLaterChanges(text: string, { osakaTime }: ExecutionParameters): 
 
 function fileOf(path: string): GenesisFile {
   try {
-    return readGenesisFile(path === "" ? "{}" : readFileSync(path, "utf8"));
+    return readGenesisFile(path === "" ? "{}" : readTextFile(path));
   } catch (error) {
     const reason = `--genesis-file: ${path} cannot be used: ${reasonOf(error)}`;
     throw new ServerError({ code: "settings", reason }, error);

@@ -27,7 +27,7 @@ const BFT_VALIDATORS = /^0x(?:f8..|f9....|[ef].)a0.{64}(?:f8..|f9....|[c-f].)((?
 
 /** @throws Error, whose message names every key that is invalid or cannot be honoured. */
 export function readGenesisFile(text: string): GenesisFile {
-  const json: unknown = JSON.parse(text);
+  const json = parseJson(text);
   if (!isObject(json)) throw new Error("it must contain a JSON object");
   const faults: string[] = [];
   const file = new Section(json, "", faults);
@@ -50,6 +50,33 @@ export function readGenesisFile(text: string): GenesisFile {
   file.end();
   if (faults.length > 0) throw new Error(faults.join("; "));
   return { ...config, genesis, validators };
+}
+
+/** @throws SyntaxError that names the line. */
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (cause) {
+    if (!hasStrayToken(text)) throw cause;
+    // Node names the line of every other mistake. This one is in the shortest beginning of the text that has it.
+    let [clean, faulty] = [0, text.length];
+    while (faulty - clean > 1) {
+      const middle = Math.floor((clean + faulty) / 2);
+      if (hasStrayToken(text.slice(0, middle))) faulty = middle;
+      else clean = middle;
+    }
+    const line = text.slice(0, clean).split("\n").length;
+    throw new SyntaxError(`JSON does not allow ${JSON.stringify(text[clean])} in line ${line}`, { cause });
+  }
+}
+
+function hasStrayToken(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return false;
+  } catch (error) {
+    return String(error).includes("Unexpected token");
+  }
 }
 
 /** Reads the fields that block 0 only displays. They affect its hash, and nothing else. */

@@ -16,3 +16,11 @@ test("a permissions file with another key or a wrong address is refused", () => 
   assert.throws(() => readAllowlist(""), /must contain accounts-allowlist/);
   assert.throws(() => readAllowlist('accounts-allowlist=["0x12"]'), /"0x12" is not an address/);
 });
+
+test("the error names the line that cannot be used", () => {
+  const list = `# Senders\naccounts-allowlist = [\n  "${a}",\n`;
+  assert.throws(() => readAllowlist(`${list}  "0x12",\n]`), /line 4: "0x12" is not an address/);
+  assert.throws(() => readAllowlist(`${list}  "${b}"\n  "${a}"]`), /line 4: .* followed by a comma/);
+  assert.throws(() => readAllowlist(`${list}]\n\nnodes-allowlist=[]`), /line 6: .*no other key/);
+  assert.throws(() => readAllowlist(list), /line 4: the list does not end/);
+});

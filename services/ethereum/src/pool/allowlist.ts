@@ -1,18 +1,29 @@
 /** Reads the list of permitted senders, in the format of Besu's permissions file. */
 
-const FILE = /^\s*accounts-allowlist\s*=\s*\[([^\]]*)\]\s*$/;
-const ACCOUNT = /^(["'])0x[0-9a-f]{40}\1$/i;
+const START = /^\s*accounts-allowlist\s*=\s*\[/;
+/** An entry of the list, with the comma after it. Only the last one may lack that. */
+const ENTRY = /\s*(["'])(0x[0-9a-f]{40})\1\s*(?:,|(?=\]))/giy;
+const FORMAT = 'it must contain accounts-allowlist=["0x…", …], and no other key';
 
 /**
  * Returns the addresses in lower case. The file is TOML, of which only this one key is understood.
- * @throws Error if the file has anything else, because a rule that is ignored would let everybody in.
+ * @throws Error with the line if the file has anything else, because a rule that is ignored would let everybody in.
  */
 export function readAllowlist(text: string): ReadonlySet<string> {
-  const list = FILE.exec(text.replaceAll(/#.*/g, ""))?.[1];
-  if (list === undefined) throw new Error('it must contain accounts-allowlist=["0x…", …], and no other key');
-  const items = list.split(",").map((item) => item.trim());
-  if (items.at(-1) === "") items.pop();
-  const wrong = items.find((item) => !ACCOUNT.test(item));
-  if (wrong !== undefined) throw new Error(`${wrong || "an empty entry"} is not an address of 40 hex digits in quotes`);
-  return new Set(items.map((item) => item.slice(1, -1).toLowerCase()));
+  const code = text.replaceAll(/#.*/g, "");
+  /** Refuses the file because of the first character of `rest` that is not white space. */
+  const refuse = (rest: string, reason: string): never => {
+    const line = code.slice(0, code.length - rest.trimStart().length).split("\n").length;
+    throw new Error(`line ${line}: ${reason}`);
+  };
+  const list = code.slice((START.exec(code) ?? refuse(code, FORMAT))[0].length);
+  const entries = [...list.matchAll(ENTRY)];
+  const rest = list.slice(entries.reduce((sum, [entry]) => sum + entry.length, 0)).trimStart();
+  if (rest === "") refuse(rest, "the list does not end with ]");
+  if (!rest.startsWith("]")) {
+    const wrong = /^[^\s,\]]+/.exec(rest)?.[0] ?? "an empty entry";
+    refuse(rest, `${wrong} is not an address of 40 hex digits in quotes, followed by a comma or ]`);
+  }
+  if (rest.trimEnd() !== "]") refuse(rest.slice(1), FORMAT);
+  return new Set(entries.map((entry) => entry[2]!.toLowerCase()));
 }
