@@ -26,8 +26,10 @@ ENV QUORATE_HOST=0.0.0.0
 EXPOSE 7500 7501 7502 7503 7504 7507 7508 7509/udp
 # The check ignores the out-of-space alarm. A full member must stay reachable, so that clients can delete keys and compact.
 # It also ignores a chain that lags or stands still, because some platforms restart unhealthy containers, which would not help.
+# Excluding ethereum also hides a failure of that service, so a second request asks this node alone about all of them.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=30s \
-  CMD ["node", "-e", "fetch('http://127.0.0.1:7500/health?exclude=NOSPACE&exclude=ethereum').then(({ ok }) => process.exit(ok ? 0 : 1))"]
+  CMD ["node", "-e", "Promise.all(['exclude=ethereum', 'serializable=true'].map((query) => fetch('http://127.0.0.1:7500/health?exclude=NOSPACE&' + query))).then((all) => process.exit(all.every(({ ok }) => ok) ? 0 : 1))"]
 ENTRYPOINT ["quorate"]
-# Without arguments, the image runs a single node with every service. Variables override the settings in this file.
+# Without arguments, the image runs a single node with every service but Ethereum, for which you must choose a chain.
+# Variables override the settings in this file.
 CMD ["serve", "--config", "/usr/local/etc/single-node.json"]

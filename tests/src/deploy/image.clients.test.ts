@@ -19,7 +19,6 @@ import { packInto } from "../package/installed-package.ts";
 import { IMAGE } from "./image.ts";
 
 const INSTALL_MS = 300_000;
-const SERVICES = ["chubby", "documents", "etcd", "ethereum", "zookeeper"];
 
 /** Installs the package as the Dockerfile does, with `root` in place of the image's root directory. */
 async function install(root: string): Promise<void> {
@@ -32,7 +31,7 @@ async function install(root: string): Promise<void> {
   assert.equal(status, 0, stderr);
 }
 
-test("the documented line starts a node with every service", async (t) => {
+test("the documented lines start a node, which runs Ethereum only if a chain is chosen", async (t) => {
   const root = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-image-"));
   let node: Program | undefined;
   t.after(async () => {
@@ -62,18 +61,22 @@ test("the documented line starts a node with every service", async (t) => {
   assert.match(refused.stderr, /needs TLS.*--insecure/);
 
   const guide = readDeployment("../docs/operating/containers.md");
-  const [line = ""] = /^docker run .* quorate$/m.exec(guide) ?? assert.fail("no docker run");
-  const given = Array.from(line.matchAll(/-e (\w+)=(\S+)/g), ([, name = "", value = ""]) => [name, value] as const);
-  node = start(Object.fromEntries(given));
-  const [, ports = ""] = await node.prints(/^n1 serves (.*)\n/m);
-  const [check = "", ...args] = IMAGE.healthCheck.map(translated);
-  await node.until("the health check passes", async () => (await run(check, args)).status === 0);
-  const metrics = await (await fetch(`http://${host}:7500/metrics`)).text();
-  const up = Array.from(metrics.matchAll(/^quorate_service_up\{service="(\w+)"\} 1$/gm), (found) => found[1]!);
-  assert.deepEqual(up.toSorted(), SERVICES, ports);
+  const lines: readonly string[] = guide.match(/^docker run .* quorate$/gm) ?? [];
+  const servicesOf = async (line: string = assert.fail("no docker run")): Promise<readonly string[]> => {
+    const given = Array.from(line.matchAll(/-e (\w+)=(\S+)/g), ([, name = "", value = ""]) => [name, value] as const);
+    node = start(Object.fromEntries(given));
+    await node.prints(/^n1 serves (.*)\n/m);
+    const [check = "", ...args] = IMAGE.healthCheck.map(translated);
+    await node.until("the health check passes", async () => (await run(check, args)).status === 0);
+    const metrics = await (await fetch(`http://${host}:7500/metrics`)).text();
+    return Array.from(metrics.matchAll(/^quorate_service_up\{service="(\w+)"\} 1$/gm), (found) => found[1]!).toSorted();
+  };
+  assert.deepEqual(await servicesOf(lines[0]), ["chubby", "documents", "etcd", "zookeeper"]);
+  assert.equal(await node!.terminate(), 0);
+  assert.deepEqual(await servicesOf(lines.find((line) => line.includes("QUORATE_CHAIN"))), ["ethereum"]);
   const body = JSON.stringify({ jsonrpc: "2.0", id: 1, method: "eth_chainId" });
   const headers = { "content-type": "application/json" };
   const answer = await fetch(`http://${host}:7507`, { method: "POST", headers, body });
   assert.match(await answer.text(), /"result":"0x7a69"/);
-  assert.equal(await node.terminate(), 0);
+  assert.equal(await node!.terminate(), 0);
 });
