@@ -169,7 +169,15 @@ test("a node with the chain of other settings says what to do", async (t) => {
   const keyFile = path.join(temporaryDirectory(t), "key");
   fs.writeFileSync(keyFile, "1".padStart(64, "0"));
   const validator = "0x7e5f4552091a69125d5dfcb7b8c2659029395bdf";
-  const chain = ["--services", "ethereum", "--validators", validator, "--validator-key-file", keyFile];
+  const chain = [
+    "--services",
+    "ethereum",
+    "--validators",
+    validator,
+    "--validator-key-file",
+    keyFile,
+    "--fund-public-keys",
+  ];
   await ask("init", "--data-dir", path.join(dir, "n1"));
   const node = new Running(t, argumentsFor(dir, ...chain));
   const address = addressIn(await node.line((each) => each.startsWith("n1 serves")), "http");

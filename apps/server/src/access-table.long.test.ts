@@ -53,7 +53,7 @@ function start(
   further: ReadonlyMap<string, object | undefined> = new Map(),
 ): Promise<Addresses> {
   const place = { name: "n1", dataDir: temporaryDirectory(t), portBase: 0 };
-  const settings = nodeSettings({ flags: { ...place, services: "all", logLevel: "fatal", ...flags } });
+  const settings = nodeSettings({ flags: { ...place, services: "all", chain: "dev", logLevel: "fatal", ...flags } });
   const serviceSettings = new Map(settings.serviceSettings);
   for (const [name, more] of further) serviceSettings.set(name, { ...serviceSettings.get(name), ...more });
   const node = new RunningNode({ settings: { ...settings, serviceSettings }, onFatal: assert.ifError });

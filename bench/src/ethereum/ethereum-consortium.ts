@@ -85,6 +85,8 @@ export class Consortium {
   private serve({ name, base, dataDir }: Member, ...flags: readonly string[]): void {
     const own = ["--name", name, "--data-dir", dataDir, "--host", HOST, "--port-base", String(base)];
     const chain = ["--services", "ethereum", "--chain", "bft", "--validators", this.validators];
-    this.programs.push(new Program(process.execPath, [this.command, "serve", ...own, ...chain, ...flags]));
+    // This is a variable instead of a flag, because an earlier checkout would refuse the flag.
+    const variables = { QUORATE_FUND_PUBLIC_KEYS: "true" };
+    this.programs.push(new Program(process.execPath, [this.command, "serve", ...own, ...chain, ...flags], variables));
   }
 }

@@ -58,7 +58,10 @@ async function ours(
   checkout?: string,
 ): Promise<EthereumNode> {
   const options = { names: ["n1"], services: "ethereum" } as const;
-  const cluster = startQuorate(chain === "dev" ? options : chainBy(chain, options), checkout);
+  const cluster = startQuorate(
+    chain === "dev" ? { ...options, flags: ["--chain", "dev"] } : chainBy(chain, options),
+    checkout,
+  );
   await cluster.ready;
   const port = cluster.ports[0]! + 5;
   const node = new EthereumNode(name, `http://${HOST}:${port}`, cluster.pids()[0]!, cluster.stop);

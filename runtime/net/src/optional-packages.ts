@@ -70,7 +70,7 @@ function fits(version: string, least: string): boolean {
 }
 
 /** Reads a package's version from its manifest, which `require` cannot load if the package does not export it. */
-function versionOf(name: string, from: string): string | undefined {
+export function versionOf(name: OptionalPackage, from: string = import.meta.url): string | undefined {
   try {
     const require = createRequire(from);
     const folders =

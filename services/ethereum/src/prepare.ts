@@ -3,27 +3,32 @@
  * validators.
  */
 
-import { readFileSync } from "node:fs";
-
 import type { ThreadHost, ThreadService } from "@quorate/service";
 import { packageFault } from "@quorate/net/optional-packages";
+import { readTextFile } from "@quorate/net/text-file";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 
 import type { EngineKind } from "./consensus/engines.ts";
 import { readKeyFile } from "./consensus/keystore.ts";
 import { networkChain, NetworkNode } from "./consensus/network-node.ts";
+import { DEVELOPMENT_KEYS, keysByAddress } from "./development/accounts.ts";
 import { DevelopmentNode } from "./development/development-node.ts";
 import { hasNativeRecovery } from "./execution/signatures.ts";
 import { type ChainPlan, chainPlanOf, fixedSettings, isByzantine } from "./genesis/chain-plan.ts";
 import { NETWORK_GAS } from "./genesis/parameters.ts";
+import { localKey } from "./local-chain.ts";
 import { ethereumOperations } from "./operations.ts";
 import { readAllowlist } from "./pool/allowlist.ts";
 import { type EthereumSettings, STALLED_SECONDS, type TrustedBlock } from "./settings.ts";
-import { chainDirectory } from "./storage/directory.ts";
+import { chainDirectory, holdsChain } from "./storage/directory.ts";
 import { MIN_HISTORY } from "./storage/state-history.ts";
 import type { GenesisSettings } from "./sync/backup.ts";
 
 export { restore } from "./sync/backup.ts";
+
+const NO_CHAIN =
+  "ethereum needs --chain: pass --chain dev for a development chain, which forgets all blocks when the node stops, " +
+  "or --chain bft for a chain that lasts, on nodes that run only ethereum";
 
 export function prepare(host: ThreadHost, given: EthereumSettings): ThreadService | Promise<ThreadService> {
   const plan = chainPlanOf(given);
@@ -31,6 +36,7 @@ export function prepare(host: ThreadHost, given: EthereumSettings): ThreadServic
   const settings = { ...given, validators };
   const reason = peeringFault(settings, plan);
   if (reason !== undefined) throw new ServerError({ code: "settings", reason });
+  if (kind === "dev" && given.chain === "") throw new ServerError({ code: "settings", reason: NO_CHAIN });
   if (kind === "dev" && settings.trustedBlock !== "") {
     throw new ServerError({ code: "settings", reason: "a development chain has no use for --trusted-block" });
   }
@@ -81,7 +87,7 @@ function prepareDevelopment(
         ...rules,
         timing,
         genesis,
-        origins,
+        ...(origins !== "" && { origins }),
         tls,
         warnings: node.warnings,
         registry: node.metrics.registry,
@@ -107,6 +113,8 @@ async function prepareNetwork(
   for (const warning of warningsOf(settings, plan)) host.logger.warn(warning);
   const own = members.find(({ name }) => name === node.name) ?? listenAt("ethereum");
   const founding = { dataDir, founders: validators };
+  const key = await keyOf(settings, "validator");
+  if (key !== undefined && !settings.fundPublicKeys) checkFunds(host, plan, key);
   const chain = new NetworkNode({
     node,
     ids: [group.id, group.id + 1],
@@ -119,16 +127,36 @@ async function prepareNetwork(
     trusted: trustedOf(settings),
     senders: sendersOf(settings),
     validators,
-    key: await keyOf(settings, "validator"),
+    key,
     followerKey: await keyOf(settings, "follower"),
     peering: { listenAt: listenAt("ethereum-peer"), host: own.host, listed, acceptsFollowers, founding },
     isJoining: true,
-    origins,
+    origins: origins === "" ? undefined : origins,
     tls,
     version: `quorate/${host.version}`,
     onFatal: host.fail,
   });
   return networkService(chain, host, settings);
+}
+
+/**
+ * Keeps a validator from founding a chain whose ether anybody can take. It refuses instead of leaving those accounts
+ * out, because the same settings must always give the same block 0.
+ * @throws ServerError
+ */
+function checkFunds({ node, dataDir }: ThreadHost, plan: ChainPlan, key: Uint8Array): void {
+  // A stored chain cannot change its block 0. The chain of `quorate up` is for trying things out, since anybody can
+  // compute its validators' keys as well.
+  if (holdsChain(dataDir) || Buffer.compare(key, localKey(node.name)) === 0) return;
+  const { accounts } = networkChain(plan).genesis;
+  const funded = keysByAddress(DEVELOPMENT_KEYS)
+    .keys()
+    .find((address) => accounts.get(address)?.balance);
+  if (funded === undefined) return;
+  const reason =
+    `this chain would give ether to ${funded}, an account of Hardhat whose key everybody knows: list only your own accounts in the alloc of a --genesis-file. ` +
+    "If the chain exists already, or is only for tests, pass --fund-public-keys";
+  throw new ServerError({ code: "settings", reason });
 }
 
 /** Returns warnings about settings that are valid, but may not do what the operator expects. */
@@ -183,7 +211,7 @@ function genesisSettingsOf(settings: EthereumSettings): GenesisSettings {
     if (value === "" || value === "false") return [];
     return value === "true" ? flag : `${flag} ${value}`;
   });
-  const genesisFile = settings.genesisFile === "" ? "" : readFileSync(settings.genesisFile, "utf8");
+  const genesisFile = settings.genesisFile === "" ? "" : readTextFile(settings.genesisFile);
   return { flags: flags.join(" "), genesisFile, isByzantine: isByzantine(chainPlanOf(settings).kind) };
 }
 
@@ -208,7 +236,7 @@ function historyOf({ stateHistory: blocks }: EthereumSettings): number {
  */
 function sendersOf({ permissionsAccountsConfigFile: file }: EthereumSettings): ReadonlySet<string> | undefined {
   try {
-    return file === "" ? undefined : readAllowlist(readFileSync(file, "utf8"));
+    return file === "" ? undefined : readAllowlist(readTextFile(file));
   } catch (error) {
     const reason = `--permissions-accounts-config-file: ${file} cannot be used: ${reasonOf(error)}`;
     throw new ServerError({ code: "settings", reason }, error);
@@ -222,11 +250,13 @@ function sendersOf({ permissionsAccountsConfigFile: file }: EthereumSettings): R
 async function keyOf(settings: EthereumSettings, role: "validator" | "follower"): Promise<Uint8Array | undefined> {
   const [file, passwordFile] = [settings[`${role}KeyFile`], settings[`${role}PasswordFile`]];
   if (file === "") return undefined;
+  let source = `--${role}-password-file: ${passwordFile}`;
   try {
-    const password = passwordFile === "" ? "" : readFileSync(passwordFile, "utf8").trimEnd();
-    return await readKeyFile(readFileSync(file, "utf8"), password);
+    const password = passwordFile === "" ? "" : readTextFile(passwordFile).trimEnd();
+    source = `--${role}-key-file: ${file}`;
+    return await readKeyFile(readTextFile(file), password);
   } catch (error) {
-    const reason = `--${role}-key-file: ${file} cannot be read: ${reasonOf(error)}`;
+    const reason = `${source} cannot be read: ${reasonOf(error)}`;
     throw new ServerError({ code: "settings", reason }, error);
   }
 }

@@ -26,7 +26,9 @@ export interface EthereumSettings {
   readonly transactionGasLimit: number | "";
   readonly codeSizeLimit: number | "";
   readonly freeGas: boolean;
-  readonly ethereumOrigins: "*" | readonly string[];
+  readonly fundPublicKeys: boolean;
+  /** It is "" if it was not given, because the default depends on the chain. */
+  readonly ethereumOrigins: "" | "*" | readonly string[];
   /** The addresses of the initial validators. Every chain but a development chain needs them. */
   readonly validators: readonly string[];
   /** The nodes to connect to. */
@@ -48,7 +50,7 @@ export const settings: SettingTable<EthereumSettings> = {
   chain: {
     argument: "<kind>",
     description:
-      "kind of the Ethereum chain: dev (for tests; default without --validators), bft (recommended for a consortium), proof-of-authority, proof-of-stake or proof-of-work",
+      "kind of the Ethereum chain: dev (for tests; forgets its blocks at each stop), bft (recommended for a consortium), proof-of-authority (default with --validators), proof-of-stake or proof-of-work",
     ...oneOf(CHAINS),
     fallback: "",
   },
@@ -95,12 +97,15 @@ export const settings: SettingTable<EthereumSettings> = {
     fallback: "",
   },
   freeGas: toggle("keep Ethereum's base fee at 0, so that accounts need no ether to send transactions"),
+  fundPublicKeys: toggle(
+    "let a new validator run a chain that gives ether to Hardhat's accounts, although everybody knows their keys",
+  ),
   ethereumOrigins: {
     argument: "<list>",
-    description: "origins of web pages that may use the Ethereum port: https://app.example.com,… or *",
+    description:
+      "origins of web pages that may use the Ethereum port: https://app.example.com,… or * (default: * with --chain dev, otherwise none)",
     ...origins,
-    fallback: "*",
-    isCompared: true,
+    fallback: "",
   },
   validators: {
     argument: "<list>",
@@ -151,7 +156,8 @@ export const settings: SettingTable<EthereumSettings> = {
 };
 
 /**
- * Returns the kind of chain to run. The default is a development chain, or proof of authority if there are validators.
+ * Returns the kind of chain that the settings describe. With validators, the default is proof of authority. Without
+ * any, only a development chain is possible, but a node runs one only if `--chain` asks for it.
  */
 export function chainKindOf({
   chain,

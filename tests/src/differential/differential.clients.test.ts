@@ -57,7 +57,7 @@ test(`${SEEDS} random cases have the answers on which anvil and Hardhat agree`, 
   atEnd(t, () => anvil.stop());
   const hardhat = await EthereumPeer.hardhat({ throwOnTransactionFailures: false });
   atEnd(t, () => hardhat.stop());
-  await withCluster({ names: ["n1"], services: "ethereum" }, (ours) =>
+  await withCluster({ names: ["n1"], services: "ethereum", flags: ["--chain", "dev"] }, (ours) =>
     compare("ethereum", ethereum, `http://${ours.host}:${ours.base("n1") + 7}`, anvil.url, hardhat.url),
   );
 });

@@ -30,6 +30,8 @@ type Name = keyof typeof PORT_BASES;
 const CHAIN_MS = 180_000;
 /** A new node skips blocks only if the chain has more than 64. */
 const LONG_CHAIN = 70;
+/** The funded account. In the guide, its address comes from the reader's wallet. */
+const TREASURY = privateKeyToAccount(`0x${"7".repeat(64)}`);
 const PAYEE = "0x00000000000000000000000000000000000000aa";
 
 /** Returns one of the shell blocks in a section of the guide, adapted to the test's own address. */
@@ -89,8 +91,7 @@ class Transfers {
   }
 
   private async run(): Promise<void> {
-    const account = privateKeyToAccount(keyOf(0));
-    const wallet = createWalletClient({ account, transport: transportOf("f1") });
+    const wallet = createWalletClient({ account: TREASURY, transport: transportOf("f1") });
     while (!this.isStopped) {
       const hash = await wallet.sendTransaction({ to: PAYEE, value: 1n, gas: 21_000n, chain: null });
       const waiting = { hash, pollingInterval: 200, timeout: CHAIN_MS, checkReplacement: false };
@@ -343,7 +344,7 @@ async function forgeHistory(network: Consortium): Promise<void> {
     await network.start(name, startOf(name));
   });
   await Promise.all(starting);
-  const wallet = createWalletClient({ account: privateKeyToAccount(keyOf(0)), transport: transportOf("x1") });
+  const wallet = createWalletClient({ account: TREASURY, transport: transportOf("x1") });
   await wallet.sendTransaction({ to: PAYEE, value: 777n, gas: 21_000n, chain: null });
   const isForged = async () => (await clientOf("x1").getBalance({ address: PAYEE, blockTag: "finalized" })) === 777n;
   await until("the second history is final", isForged, CHAIN_MS);
@@ -447,6 +448,7 @@ async function addFollower(network: Consortium, transfers: Transfers): Promise<v
 }
 
 async function found(network: Consortium): Promise<void> {
+  network.installed.write("treasury.address", TREASURY.address);
   await network.run(commands("Create the keys") + commands("Agree on the settings"));
   const founders = ["n1", "n2", "n3", "n4"] as const;
   const start = commands("Start the validators");
@@ -473,7 +475,7 @@ async function found(network: Consortium): Promise<void> {
  * contract.
  */
 async function sendSlow(): Promise<void> {
-  const wallet = createWalletClient({ account: privateKeyToAccount(keyOf(0)), transport: transportOf("f1") });
+  const wallet = createWalletClient({ account: TREASURY, transport: transportOf("f1") });
   // This code calls the precompiled contract for SHA-256 until its gas is used up.
   const hash = await wallet.sendTransaction({ data: "0x5b5f5f5f5f60025afa505f56", gas: 16_000_000n, chain: null });
   type Asked = { Parameters: [Hash]; ReturnType: { reason: string } | null };

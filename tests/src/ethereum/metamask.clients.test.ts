@@ -60,7 +60,7 @@ test(
       page.evaluate(`wallet.${name}(...${JSON.stringify(args)})`);
     const names = ["n1", "n2", "n3", "n4"] as const;
     // The test counts blocks while a node is down, so the chain must grow without transactions too.
-    const flags = ["--empty-block-period", "1"];
+    const flags = ["--empty-block-period", "1", "--ethereum-origins", "*"];
     await withCluster(chainBy("proof-of-stake", { names, flags }), async (cluster) => {
       const chain = new ObservedChain(cluster);
       const network = await call("addNetwork", chain.url("n1"));

@@ -65,3 +65,18 @@ test("under proof of authority, founders begin after quorate init, and all of th
     await blockAt(cluster, "n2", 8);
   });
 });
+
+test("under proof of work, a miner that has lost its disk waits for the chain, and then mines on it", async () => {
+  await withCluster(chainBy("proof-of-work", { names: ["n1", "n2"] }), async (cluster) => {
+    const hashAt = async (name: NodeName) => /"hash":"(\w+)"/.exec(await blockAt(cluster, name, 1))![1];
+    await blockAt(cluster, "n1", 4);
+    await cluster.killAll();
+    fs.rmSync(cluster.dataDir("n2"), { recursive: true });
+    const miner = cluster.launch("n2");
+    const reportOf = async (page: string) => (await fetch(`http://${cluster.http("n2")}/${page}`)).text();
+    await miner.until("it says that it waits", async () => /this miner has no block/.test(await reportOf("health")));
+    await cluster.start("n1");
+    await miner.until("it mines", async () => /"hashesPerSecond"/.test(await reportOf("status")));
+    assert.equal(await hashAt("n2"), await hashAt("n1"));
+  });
+});

@@ -36,7 +36,7 @@ function limitHeap(t: TestContext, megabytes: number): void {
 }
 
 test("etcd keeps serving while a slow eth_call runs into its time limit", () =>
-  withCluster({ names: ALONE, services: "etcd,ethereum" }, async (cluster) => {
+  withCluster({ names: ALONE, services: "etcd,ethereum", flags: ["--chain", "dev"] }, async (cluster) => {
     let answer: string | undefined;
     // This call would take about twelve seconds to execute.
     const call = callPairings(new ObservedChain(cluster).url("n1"), 1200);

@@ -71,6 +71,8 @@ void describe("a chain with one node", { concurrency: 4 }, () => {
         cluster.program = CURRENT.command;
         await cluster.start("n1");
         await goesOn(node, content);
+        const page = await fetch(`http://${node.ethereum}`, { headers: { origin: "https://app.example" } });
+        assert.equal(page.status, 200, "the web pages that used this chain still may");
         if (hasVote) assert.equal(await standing(node), "admitted");
         await cluster.kill("n1");
 
@@ -99,15 +101,18 @@ void describe("a chain with one node", { concurrency: 4 }, () => {
   );
 
   testOnReleases("a development chain loads the state that anvil_dumpState has saved", (release) =>
-    withChain({ names: ["n1"], services: "ethereum", program: release.command }, async (cluster) => {
-      const node = nodeIn(cluster, "n1");
-      const content = await write(node);
-      const dump = await rpc(node, "anvil_dumpState");
-      await cluster.kill("n1");
-      cluster.program = CURRENT.command;
-      await cluster.start("n1");
-      await rpc(node, "anvil_loadState", dump);
-      await goesOn(node, content);
-    }),
+    withChain(
+      { names: ["n1"], services: "ethereum", flags: ["--chain", "dev"], program: release.command },
+      async (cluster) => {
+        const node = nodeIn(cluster, "n1");
+        const content = await write(node);
+        const dump = await rpc(node, "anvil_dumpState");
+        await cluster.kill("n1");
+        cluster.program = CURRENT.command;
+        await cluster.start("n1");
+        await rpc(node, "anvil_loadState", dump);
+        await goesOn(node, content);
+      },
+    ),
   );
 });

@@ -77,7 +77,7 @@ test("a backup and a recovery keep the writes of each replicated service, also t
   const directory = temporaryDirectory(t);
   const serve = async (name: string, ...flags: readonly string[]) => {
     const place = ["--name", "n1", "--data-dir", path.join(directory, name), "--port-base", "0"];
-    const node = new Running(t, ["serve", ...place, "--documents-anonymous", ...flags]);
+    const node = new Running(t, ["serve", ...place, "--documents-anonymous", "--chain", "dev", ...flags]);
     const line = await node.line((each) => each.startsWith("n1 serves"));
     const http = addressIn(line, "http");
     await until(async () => (await fetch(`http://${http}/health`)).ok);

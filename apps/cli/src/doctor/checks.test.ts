@@ -115,6 +115,7 @@ const CASES: readonly (readonly [Changes | undefined, RegExp])[] = [
   [{ movedTo: "h:2" }, /^members: n3 has the address h:2 .* => run quorate members update n3 --address h:2/],
   [{ version: "0.2.0" }, /^versions: .*0.1.0 on n2, 0.2.0 on n3 => finish the upgrade/],
   [{ group: { supportedVersion: 2 } }, /^versions: etcd has cluster version 1; .* upgrade of n1, n2/],
+  [{ stats: { ethereum: { peersWithOtherEvm: 1 } } }, /^versions: n3 has 1 peer with another version of the EVM/],
   [{ stats: { ethereum: { blocksRejected: 2 } } }, /^versions: n3 has rejected 2 blocks/],
   [{ differences: ["--max-txn-ops is 1 on n1, but 2 on n3"] }, /^settings: --max-txn-ops is 1/],
   [{ electionMs: 900 }, /^settings: --election-ms is 500 on n1, 500 on n2, 900 on n3/],

@@ -5,7 +5,7 @@ import type { NodeReport } from "@quorate/server/client";
 import { ROLLED_BACK } from "../members/commands.ts";
 import { wrongClocks } from "../status/clocks.ts";
 import { memoryOf, type Size, usedOf } from "../status/sizes.ts";
-import { rejectedBlocks, upgradesOf } from "../status/status.ts";
+import { otherEvms, rejectedBlocks, upgradesOf } from "../status/status.ts";
 import { isFollowing, splitOf, type Survey } from "../status/survey.ts";
 import { byteSize, counted, duration } from "../terminal/units.ts";
 import { damage } from "./damage.ts";
@@ -147,6 +147,9 @@ function versions(seen: Survey, reports: Reports): Result {
   const findings = problems.map((problem) => ({ problem, remedy }));
   for (const problem of rejectedBlocks(seen)) {
     findings.push({ problem, remedy: "its log says why: run the same release on all nodes, or remove the proposer" });
+  }
+  for (const problem of otherEvms(seen)) {
+    findings.push({ problem, remedy: "its log names them: install the same EthereumJS packages on all nodes" });
   }
   return { summary: reports[0]?.version ?? "", findings };
 }

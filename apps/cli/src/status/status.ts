@@ -203,8 +203,8 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
   if (chain !== undefined) summaries.push(chainSummary(chain, paint), ...validatorLinks(seen, paint));
   const differences = [...new Set(seen.nodes.flatMap(({ report }) => report?.differences ?? []))];
   summaries.push(
-    ...[...differences, ...upgradesOf(seen), ...rejectedBlocks(seen), ...wrongClocks(seen)].map((line) =>
-      paint("yellow", line),
+    ...[...differences, ...upgradesOf(seen), ...rejectedBlocks(seen), ...otherEvms(seen), ...wrongClocks(seen)].map(
+      (line) => paint("yellow", line),
     ),
   );
   const warnings = [...brokenLinks(seen).map(describeLink), ...shortagesOf(seen)];
@@ -233,6 +233,14 @@ export function rejectedBlocks({ nodes }: Survey): readonly string[] {
   return nodes.flatMap(({ name, report }) => {
     const count = report?.stats["ethereum"]?.["blocksRejected"] ?? 0;
     return count === 0 ? [] : [`${name} has rejected ${counted(count, "block")} as invalid`];
+  });
+}
+
+/** Returns a line for each node of a chain whose peers execute blocks with another version of the EVM library. */
+export function otherEvms({ nodes }: Survey): readonly string[] {
+  return nodes.flatMap(({ name, report }) => {
+    const count = report?.stats["ethereum"]?.["peersWithOtherEvm"] ?? 0;
+    return count === 0 ? [] : [`${name} has ${counted(count, "peer")} with another version of the EVM library`];
   });
 }
 

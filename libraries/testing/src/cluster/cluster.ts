@@ -23,7 +23,7 @@ import { type ConnectOptions, connectOver, type Quorate } from "@quorate/client"
 import { checkWholeNumber, type OptionNames } from "@quorate/kernel";
 import { markFounder, publicError } from "@quorate/host";
 import type { Leadership } from "@quorate/server";
-import { isLocalChain, localChainSettings } from "@quorate/server/settings";
+import { independenceOf, isLocalChain, localChainSettings } from "@quorate/server/settings";
 
 import { TestNode } from "./test-node.ts";
 
@@ -95,12 +95,14 @@ export class Cluster {
       : undefined;
     this.checkOpen();
     const cluster = names.map((name) => `${name}=127.0.0.1:0`).join(",");
+    // A server runs a development chain only on request, because that keeps nothing. Nor does a test cluster.
+    const isDevelopment = !("chain" in flags) && independenceOf(services, { flags: common }) === undefined;
     const onLeader = (leadership: Leadership): void => this.onLeadership(leadership);
     const onListening = (node: TestNode): void => this.exchangeAddresses(node);
     for (const name of names) {
       const dataDir = path.join(directory, name);
       mkdirSync(dataDir, { recursive: true });
-      const own = chain?.get(name) ?? { cluster };
+      const own = chain?.get(name) ?? { cluster, ...(isDevelopment && { chain: "dev" }) };
       this.byName.set(name, new TestNode({ name, dataDir, flags: { ...common, ...own }, onLeader, onListening }));
     }
     if (chain === undefined) markFounder(path.join(directory, "n1"));

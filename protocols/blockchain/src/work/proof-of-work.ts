@@ -69,6 +69,11 @@ export class ProofOfWork extends ChainNode<WorkState, WorkConfig> {
     if (this.draft?.block.parent !== this.tree.head.hash) this.build(ctx);
   }
 
+  /** Builds a new block even if there is a draft, because a nonce for that one may have been refused meanwhile. */
+  protected override resumeSigning(ctx: Ctx): void {
+    this.build(ctx);
+  }
+
   protected onOwnTimer(): void {
     // Proof of work needs no timers, because blocks are found by chance and not on a schedule.
   }
@@ -89,7 +94,7 @@ export class ProofOfWork extends ChainNode<WorkState, WorkConfig> {
   private build(ctx: Ctx): EngineResponse {
     const { signer } = this.config;
     const unixMs = this.unixMs(ctx);
-    if (signer === undefined || unixMs === undefined) return "refused";
+    if (signer === undefined || unixMs === undefined || this.isAbstaining) return "refused";
     const { hash: parent, block } = this.tree.head;
     const timestamp = Math.max(block.timestamp + 1, Math.floor(unixMs / 1000));
     const height = block.height + 1;
@@ -124,7 +129,7 @@ export class ProofOfWork extends ChainNode<WorkState, WorkConfig> {
 
   private onMined(ctx: Ctx, header: Hash, nonce: number): EngineResponse {
     const { draft, tree } = this;
-    if (draft?.header !== header || draft.block.parent !== tree.head.hash) return "refused";
+    if (draft?.header !== header || draft.block.parent !== tree.head.hash || this.isAbstaining) return "refused";
     if (this.config.work(header, nonce) > targetOf(draft.seal.bits)!) return "refused";
     this.draft = undefined;
     const block = { ...draft.block, seal: { ...draft.seal, nonce } };

@@ -36,12 +36,14 @@ import { OwnStake } from "../staking/own-stake.ts";
 import { summariesOf, type ValidatorSummary } from "../staking/validator-summary.ts";
 import { checkVersion, upgradeStore } from "../storage/format.ts";
 import { LevelStore } from "../storage/level-store.ts";
+import { closeIfNew, defaultOrigins } from "../storage/origins.ts";
 import { backupPieces, type GenesisSettings, restartFault } from "../sync/backup.ts";
 import { NodeSync } from "../sync/node-sync.ts";
 import { BlockDemand } from "./block-demand.ts";
 import { checkGenesis, ConsensusAdapter, type OpenExecution } from "./consensus-adapter.ts";
 import { checkpointing } from "./engine-blocks.ts";
 import { type CreatedEngine, createEngine, type EngineOptions, type ValidatorSet } from "./engines.ts";
+import { evmVersion } from "./evm-version.ts";
 import { chainOf, genesisFieldsOf } from "./genesis-block.ts";
 import { CREATEX_DEPLOYER, hardhatMethods } from "./hardhat-methods.ts";
 import { signerOf } from "./identity.ts";
@@ -79,7 +81,8 @@ export interface NetworkOptions extends Omit<EngineOptions, "signer" | "first"> 
    * before it signs, unless the founders agree that the chain is new. Only tests set it to false.
    */
   readonly isJoining: boolean;
-  readonly origins: AllowedOrigins;
+  /** The origins of the web pages that may use the JSON-RPC port. Default: see {@link defaultOrigins}. */
+  readonly origins: AllowedOrigins | undefined;
   readonly tls: PortTls | undefined;
   readonly version: string;
   /** Called when the chain cannot continue. The caller must then close it. */
@@ -233,6 +236,7 @@ export class NetworkNode {
       // Under proof of authority, each validator signs by itself, but only one of so many blocks in a row.
       earlyBlocks: options.kind === "proof-of-authority" ? Math.floor(options.validators.length / 2) : 0,
       digest: this.schedule.digest,
+      evm: evmVersion(),
       onFounded: () => void this.sync.resumeSigning().catch(options.onFatal),
       tls: options.tls,
       engine: this.consensus,
@@ -258,9 +262,8 @@ export class NetworkNode {
       ask: (request) => new Promise((resolve) => this.consensus.request(request, resolve)),
       adapter: this.adapter,
       address: this.address,
-      // Under proof of work, a new node never starts from a downloaded state. No signatures prove a header final there,
-      // because anybody can mine another chain.
-      isJoining: () => isJoining && kind !== "proof-of-work" && !this.overlay.founding.isAgreed,
+      isJoining: () => isJoining && !this.overlay.founding.isAgreed,
+      isMined: kind === "proof-of-work",
       depth: CHAIN_DEFAULTS.finalityDepth,
       prunes: stateHistory > 0,
       sources: () => this.overlay.sources,
@@ -277,12 +280,13 @@ export class NetworkNode {
    * @throws ListenError, or the reason why the chain cannot be opened.
    */
   async listen(address: Address): Promise<Address> {
-    const { origins, tls, version, node: host, dataDir, chain, kind, key } = this.options;
+    const { tls, version, node: host, dataDir, chain, kind, key } = this.options;
     const { stateHistory, senders, transitions, onFatal: onError } = this.options;
     const history = stateHistory === 0 ? undefined : { blocks: stateHistory, onError };
     const settings = { ...chain, senders, transitions, ...(history && { history }) };
     this.open = await openExecution(dataDir, settings, this.genesis, this.schedule, host.logger);
-    const { client } = this.open;
+    const { client, store } = this.open;
+    const origins = this.options.origins ?? (await defaultOrigins(store));
     this.monitor = await this.openMonitor(this.open);
     const storedHeight = numberOf(client.chain.head);
     await this.sync.start(this.open);
@@ -405,6 +409,8 @@ export class NetworkNode {
   private observePeers(): void {
     const help = "Other validators to which this validator has no connection";
     this.metrics.gauge("quorate_ethereum_unlinked_validators", help, () => this.links()["unlinkedValidators"] ?? 0);
+    const evmHelp = "Connected peers that execute blocks with another version of the EVM library";
+    this.metrics.gauge("quorate_ethereum_peers_with_other_evm", evmHelp, () => this.overlay.otherEvms.length);
   }
 
   /** The operators' interface to the chain. It is undefined until this node has a state. */
@@ -464,14 +470,15 @@ export class NetworkNode {
       neighbours: this.overlay.neighbours.length,
       ...this.links(),
       ...(this.monitor?.differing.length && { differingPeers: this.monitor.differing.length }),
+      ...(this.overlay.otherEvms.length > 0 && { peersWithOtherEvm: this.overlay.otherEvms.length }),
       subscribers: this.endpoint?.connections ?? 0,
       ...(this.miner.attempts > 0 && { hashesPerSecond: this.miner.rate }),
     };
   }
 
-  /** Returns this node's voting power, under another name while it may not use it yet. Proof of work has none. */
+  /** Returns this node's voting power, under another name while it may not use it yet. A miner reports only that. */
   private powers(): Readonly<Record<string, number>> {
-    if (this.options.kind === "proof-of-work") return {};
+    if (this.options.kind === "proof-of-work") return this.sync.isAbstaining ? { abstainingPower: 1 } : {};
     const ownPower = this.engine.validators.find(({ address }) => address === this.address)?.power ?? 0;
     return ownPower > 0 && this.sync.isAbstaining ? { ownPower: 0, abstainingPower: ownPower } : { ownPower };
   }
@@ -602,6 +609,7 @@ async function openExecution(
   try {
     await checkVersion(store);
     await checkGenesis(store, genesis);
+    await closeIfNew(store);
     await upgradeStore(store, new Rules(chain), () => logger.info("indexes the logs of an earlier release's chain"));
     const client = await ExecutionClient.open(store, chain);
     await schedule.adopt(store, client.chain.head);

@@ -11,6 +11,7 @@ import { until } from "@quorate/testkit/wait";
 import { A, B, C, CHAIN, OUTSIDER } from "../peers/links.fixture.ts";
 import type { ListedPeer } from "../peers/listed-peer.ts";
 import { validatorName } from "../peers/peer-links.ts";
+import { evmVersion } from "./evm-version.ts";
 import { Overlay, type OverlayOptions } from "./overlay.ts";
 
 const CLAIM = "0".repeat(16);
@@ -18,7 +19,13 @@ const CLAIM = "0".repeat(16);
 /**
  * Starts the overlay of a consortium in which A and B are validators, and C is jailed. It records what its engine gets.
  */
-async function start(t: TestContext, signer: Signer, listed: readonly ListedPeer[], digest = CLAIM) {
+async function start(
+  t: TestContext,
+  signer: Signer,
+  listed: readonly ListedPeer[],
+  digest = CLAIM,
+  evm = evmVersion(),
+) {
   const received: string[] = [];
   /** What the gossip process and the downloads have received. */
   const others: unknown[] = [];
@@ -49,6 +56,7 @@ async function start(t: TestContext, signer: Signer, listed: readonly ListedPeer
     state: () => state,
     earlyBlocks: 0,
     digest,
+    evm,
     onFounded: () => {},
     onTransactions: () => {},
     onDownload: (from, message) => others.push({ from, message }),
@@ -158,4 +166,22 @@ test("a validator and its follower are neighbours while they are linked, and sea
   assert.deepEqual(gossip.find((request) => request.type === "contacts")?.contacts, []);
   await follower.overlay.close();
   await until("the follower is no neighbour", () => pinned()?.length === 0);
+});
+
+test("validators learn that their EVM libraries differ, and stay connected", async (t) => {
+  assert.match(evmVersion(), /^@ethereumjs\/evm \d+\.\d+\.\d+ and @ethereumjs\/vm \d+\.\d+\.\d+$/);
+  const a = await start(t, A, []);
+  const same = await start(t, C, [a]);
+  const other = await start(t, B, [a], CLAIM, "@ethereumjs/evm 10.99.0 and @ethereumjs/vm 10.99.0");
+  const all = [a, same, other].map(({ overlay }) => overlay);
+  await until("they have compared", () => {
+    for (const overlay of all) overlay.compareSchedules();
+    return a.overlay.digests.size === 2 && a.overlay.otherEvms.length > 0 && other.overlay.otherEvms.length > 0;
+  });
+  assert.deepEqual(
+    all.map(({ otherEvms }) => otherEvms),
+    [[B.address], [], [A.address]],
+  );
+  assert.deepEqual([...a.overlay.digests.values()], [CLAIM, CLAIM]);
+  assert.equal(a.overlay.peers.get(validatorName(B.address)), true);
 });

@@ -24,6 +24,7 @@ import type { ListedPeer } from "../peers/listed-peer.ts";
 import { PeerLinks, type Sender, validatorName } from "../peers/peer-links.ts";
 import { downloadCodec, type DownloadMessage } from "../sync/downloads.ts";
 import type { ValidatorSet } from "./engines.ts";
+import { isEvmVersion } from "./evm-version.ts";
 import { crypto } from "./identity.ts";
 import { DIGEST_LENGTH } from "./schedule.ts";
 
@@ -52,6 +53,8 @@ export interface OverlayOptions {
   readonly earlyBlocks: number;
   /** The digest of the changes that this node's genesis file schedules. */
   readonly digest: string;
+  /** The version of this node's EVM library. */
+  readonly evm: string;
   /** Called when the founders have agreed that the chain is new. */
   readonly onFounded: () => void;
   readonly tls: PortTls | undefined;
@@ -67,7 +70,11 @@ export type Packet =
   | { readonly type: "download"; readonly message: DownloadMessage }
   /** The sender's operator has said that the chain is new, and the sender has no blocks. */
   | { readonly type: "founding" }
-  /** The digest of the sender's schedule. A `schedule` packet asks for the receiver's in a `scheduleReply`. */
+  /**
+   * The digest of the sender's schedule. A `schedule` packet asks for the receiver's in a `scheduleReply`. A further
+   * `scheduleReply` has the version of the EVM library in place of the digest. Earlier releases ignore that text
+   * because of its length, whereas they would close the link after a packet of an unknown type.
+   */
   | { readonly type: "schedule"; readonly digest: string }
   | { readonly type: "scheduleReply"; readonly digest: string };
 
@@ -100,6 +107,8 @@ const FORWARDED_PER_SECOND = 10;
 /** How often a founder without blocks looks for the marker file of `quorate init`. */
 const FOUNDING_MS = 200;
 
+type Claims = Map<NodeId, readonly [peer: string, text: string]>;
+
 export class Overlay {
   neighbours: readonly NodeId[] = [];
   readonly founding: Founding;
@@ -110,7 +119,9 @@ export class Overlay {
   private others: readonly string[] = [];
   private readonly forwarded = new RateLimiter(FORWARDED_PER_SECOND);
   /** The latest schedule digests of validators and listed peers, by the name of the link on which they came. */
-  private readonly schedules = new Map<NodeId, readonly [peer: string, digest: string]>();
+  private readonly schedules: Claims = new Map();
+  /** The same for the versions of their EVM libraries. */
+  private readonly evms: Claims = new Map();
   private awaitingInit: NodeJS.Timeout | undefined;
 
   constructor(options: OverlayOptions) {
@@ -212,11 +223,20 @@ export class Overlay {
    * addresses.
    */
   get digests(): ReadonlyMap<string, string> {
-    for (const name of this.schedules.keys()) if (this.links.senderAt(name) === undefined) this.schedules.delete(name);
-    return new Map(this.schedules.values());
+    return this.ofConnected(this.schedules);
   }
 
-  /** Exchanges schedules over the links that are kept open anyway. */
+  /** The connected validators and listed peers that claim another version of the EVM library. */
+  get otherEvms(): readonly string[] {
+    return [...this.ofConnected(this.evms)].flatMap(([peer, evm]) => (evm === this.options.evm ? [] : [peer]));
+  }
+
+  private ofConnected(claims: Claims): ReadonlyMap<string, string> {
+    for (const name of claims.keys()) if (this.links.senderAt(name) === undefined) claims.delete(name);
+    return new Map(claims.values());
+  }
+
+  /** Exchanges schedules and the versions of the EVM library over the links that are kept open anyway. */
   compareSchedules(): void {
     const { links, options } = this;
     const listed = this.contacts.filter((each) => links.persistent.includes(each) || this.neighbours.includes(each));
@@ -317,18 +337,25 @@ export class Overlay {
     }
   }
 
-  private onSchedule({ address, validator }: Sender, digest: string, isRequest: boolean): void {
-    const { node, digest: own } = this.options;
+  private onSchedule({ address, validator }: Sender, claim: string, isRequest: boolean): void {
+    const { node, digest, evm } = this.options;
     const name = validator === undefined ? address : validatorName(validator);
-    if (isRequest) this.links.send(name, () => encode(PACKET, { type: "scheduleReply", digest: own }));
+    for (const own of isRequest ? [digest, evm] : []) {
+      this.links.send(name, () => encode(PACKET, { type: "scheduleReply", digest: own }));
+    }
     // An address that is listed with a key carries only that key's link, also after the key has stopped validating.
     const listed = this.links.listed.find((each) => each.address === address);
     const peer = validator ?? listed?.key ?? listed?.address;
-    if (peer === undefined || digest.length !== DIGEST_LENGTH) return;
-    for (const [other, [known]] of this.schedules) if (known === peer) this.schedules.delete(other);
-    this.schedules.set(name, [peer, digest]);
-    if (digest === own) return;
-    node.warnings.warn(peer, `${peer} has other transitions or another osakaTime in its genesis file than this node`);
+    const isEvm = isEvmVersion(claim);
+    if (peer === undefined || (!isEvm && claim.length !== DIGEST_LENGTH)) return;
+    const claims = isEvm ? this.evms : this.schedules;
+    for (const [other, [known]] of claims) if (known === peer) claims.delete(other);
+    claims.set(name, [peer, claim]);
+    if (claim === digest || claim === evm) return;
+    const difference = isEvm
+      ? `executes blocks with ${claim}, but this node with ${evm}`
+      : "has other transitions or another osakaTime in its genesis file than this node";
+    node.warnings.warn(peer, `${peer} ${difference}`);
   }
 
   /** Whether a packet names the other node by its address even if that is a peer, as neighbours and sources do. */

@@ -5,7 +5,6 @@
 
 import type { AllowedOrigins } from "@quorate/http";
 import type { Address } from "@quorate/net";
-import { defaultsOf } from "@quorate/service/settings";
 
 import { numberOf } from "../chain/executed-block.ts";
 import { type ChainInspection, inspectionOf } from "../consensus/inspection.ts";
@@ -15,7 +14,6 @@ import { Endpoint, type EndpointOptions } from "../gateway/endpoint.ts";
 import { type ChainPlan, genesisOf } from "../genesis/chain-plan.ts";
 import { type BlockTiming, DEFAULT_CHAIN_ID, type ExecutionParameters } from "../genesis/parameters.ts";
 import type { RpcNode } from "../rpc/method.ts";
-import { settings } from "../settings.ts";
 import { MemoryStore } from "../storage/memory-store.ts";
 import { DEVELOPMENT_KEYS, fundedAccounts, keysByAddress } from "./accounts.ts";
 import { ConsoleLog } from "./console-log.ts";
@@ -41,7 +39,6 @@ export interface DevelopmentOptions
   readonly onBug?: (context: string, error: unknown) => void;
 }
 
-const DEFAULTS = defaultsOf(settings);
 /**
  * The client version starts with "anvil" because Hardhat's test helpers refuse any node that is not named like
  * Hardhat's or Foundry's.
@@ -54,7 +51,7 @@ export class DevelopmentNode {
   private readonly endpoint: Endpoint;
 
   private constructor(client: ExecutionClient, wallet: Wallet, log: ConsoleLog, options: DevelopmentOptions) {
-    const { origins = DEFAULTS.ethereumOrigins, tls, warnings, registry, onBug = print } = options;
+    const { origins = "*", tls, warnings, registry, onBug = print } = options;
     this.client = client;
     this.chain = new DevelopmentChain(client, (error) => onBug("mining", error));
     this.chain.applyTiming(options.timing ?? {});

@@ -27,7 +27,7 @@ export function rawMethods({ client }: RpcNode): Methods {
     debug_getRawHeader: async (params) => {
       return bytesToHex(RLP.encode((await known(params)).block.header.raw()));
     },
-    debug_getRawReceipts: async (params) => rawReceipts(await known(params)),
+    debug_getRawReceipts: async (params) => rawReceipts(await known(params)).map((each) => bytesToHex(each)),
     debug_getRawTransaction: rawTransaction,
     eth_getRawTransactionByHash: rawTransaction,
     eth_getRawTransactionByBlockHashAndIndex: async (params) => {
@@ -46,13 +46,14 @@ function rawAt(executed: ExecutedBlock | undefined, params: readonly unknown[]):
   return tx === undefined ? null : bytesToHex(tx.serialize());
 }
 
-function rawReceipts({ block, receipts }: ExecutedBlock): readonly string[] {
+/** Returns a block's receipts in the encoding that its header's root covers. */
+export function rawReceipts({ block, receipts }: ExecutedBlock): readonly Uint8Array[] {
   let cumulativeBlockGasUsed = 0n;
   return receipts.map(({ succeeded, gasUsed, logs }, i) => {
     cumulativeBlockGasUsed += gasUsed;
     const { bitvector } = bloomOf(logs);
     const status: 0 | 1 = succeeded ? 1 : 0;
     const receipt = { status, cumulativeBlockGasUsed, bitvector, logs: [...logs] };
-    return bytesToHex(encodeReceipt(receipt, block.transactions[i]!.type));
+    return encodeReceipt(receipt, block.transactions[i]!.type);
   });
 }

@@ -1,8 +1,7 @@
 /**
  * Writes the chain into a backup, and restores it. The backup is a copy of the chain's store at one block: all blocks,
  * receipts and states that the node has. So a restored node executes nothing again, and serves the same history.
- * Nothing in it is verified, so in a consortium only the organisation that took a backup restores it. The others
- * download the chain from that node, which does verify it.
+ * It verifies the copy at its first start: see restored-chain.ts.
  *
  * The data is a sequence of sections. The first describes the chain's settings, and each later one has a batch of the
  * store's entries. A section is cut into pieces, each of which begins with a byte that says whether more follow.
@@ -20,6 +19,7 @@ import { chainDirectory } from "../storage/directory.ts";
 import { checkVersion } from "../storage/format.ts";
 import { type Entries, LevelStore } from "../storage/level-store.ts";
 import type { Change, Store } from "../storage/store.ts";
+import { UNVERIFIED } from "./restored-chain.ts";
 import { GUARD_PREFIX, RESTORED } from "./signing-guard.ts";
 
 /** The settings without which no node can open the chain. They are saved because the backup may be all that is left. */
@@ -64,8 +64,7 @@ export function backupPieces(
   async function* generate(): AsyncGenerator<Uint8Array, void> {
     yield* piecesOf(encode(GENESIS_SETTINGS, settings));
     for (let batch = await entries.next(); batch.length > 0; batch = await entries.next()) {
-      const kept = batch.filter((entry) => !entry.key.startsWith(GUARD_PREFIX));
-      yield* piecesOf(encode(ENTRIES, kept));
+      yield* piecesOf(encode(ENTRIES, batch.filter(isOfChain)));
     }
     // The checkpoint comes last, so that it replaces an older one among the entries.
     yield* piecesOf(encode(ENTRIES, [{ key, value: value! }]));
@@ -101,9 +100,15 @@ export async function restore(
   try {
     for await (const section of sectionsOf(pieces)) {
       if (settings === undefined) settings = decode(GENESIS_SETTINGS, section);
-      else await store.write(decode(ENTRIES, section).map(({ key, value }) => [key, value]));
+      else
+        await store.write(
+          decode(ENTRIES, section)
+            .filter(isOfChain)
+            .map(({ key, value }) => [key, value]),
+        );
     }
     await checkVersion(store);
+    await store.write([[UNVERIFIED, new Uint8Array(0)]]);
     height = (await storedCheckpoint(store))!.block.height;
     if (settings?.isByzantine === true) await store.write([[RESTORED, Buffer.from(`${height} ${name}`)]]);
   } finally {
@@ -111,6 +116,7 @@ export async function restore(
   }
   const { flags, genesisFile, isByzantine } = settings!;
   const advice = [`The Ethereum chain continues with the same validator keys, and needs ${flags}.`];
+  advice.push("The node verifies its blocks and balances at its first start.");
   if (!flags.includes("--validators")) advice.push(DERIVED_KEYS);
   if (genesisFile !== "") {
     writeFileSync(path.join(directory, "genesis.json"), genesisFile, { flush: true });
@@ -118,7 +124,6 @@ export async function restore(
   }
   if (isByzantine) {
     advice.push(
-      "Go on only if your own organisation took this backup, because its blocks and balances are not verified.",
       `If no node has the chain any more, ${restartAdvice(height, name)}.`,
       "The other organisations then start on new data directories, and each runs quorate chain resume.",
     );
@@ -148,6 +153,11 @@ export async function restartFault(
 function restartAdvice(height: number, name: string): string {
   const entry = `{ "block": ${height + 1}, "restart": "${name}" }`;
   return `add ${entry} to config.transitions.qbft in each node's genesis file, or set that name in the entry which this block has already`;
+}
+
+/** Whether an entry belongs to the chain, and not to one disk and one key. */
+function isOfChain({ key }: Entry): boolean {
+  return !key.startsWith(GUARD_PREFIX);
 }
 
 function* piecesOf(section: Uint8Array): Generator<Uint8Array, void> {

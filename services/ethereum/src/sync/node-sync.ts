@@ -3,10 +3,13 @@
  * from:
  *
  * - A node that restarts, or that founds the chain, needs nothing.
- * - A restored node has a full store, but its engine has an empty log. The engine skips to the store's checkpoint.
+ * - A restored node has a full store, but its engine has an empty log. The store is verified, and the engine skips
+ *   to its checkpoint.
  * - A joining node (a new validator, a validator with a new disk, or a follower) downloads a recent state, and its
  *   engine skips to that. It then executes the earlier blocks in the background, unless it prunes. If it has a
  *   validator's key, it abstains until it cannot contradict what that key has signed on another disk.
+ * - Under proof of work, a joining node executes every block, because no signatures prove a header final there. A miner
+ *   abstains too, until it has received a new block. It would otherwise begin a second chain if it could reach no peer.
  *
  * It also says whether the node may answer clients: only from a state that it has, and against which no source has
  * proven a conflicting history.
@@ -35,6 +38,7 @@ import type { TrustedBlock } from "../settings.ts";
 import { type DownloadMessage, type DownloadOptions, Downloads } from "./downloads.ts";
 import { executeHistory } from "./history.ts";
 import { InitialSync } from "./initial-sync.ts";
+import { verifyRestored } from "./restored-chain.ts";
 import { SigningGuard } from "./signing-guard.ts";
 import { executedHash } from "./state-sync.ts";
 
@@ -64,6 +68,8 @@ export interface NodeSyncOptions extends Pick<DownloadOptions, "originOf"> {
   readonly address: string | undefined;
   /** Whether the chain may have run before this node had its disk. */
   readonly isJoining: () => boolean;
+  /** Whether the chain uses proof of work. */
+  readonly isMined: boolean;
   /**
    * A joining node starts this many blocks behind its sources. That must be enough to make a block final. It also
    * leaves some recent blocks for the node to execute, whose receipts clients need to estimate fees.
@@ -134,6 +140,9 @@ export class NodeSync {
     }
     if (!this.isReady)
       return "this node has no state of the Ethereum chain yet, because it is downloading, or is waiting until enough of its peers answer";
+    if (this.options.isMined && this.isAbstaining && this.options.engine.head.height === 0) {
+      return "this miner has no block of the Ethereum chain yet, and waits for its peers: if the chain is new, its founders must run quorate init";
+    }
     if (trusted === undefined || this.hashAtTrusted !== undefined) return "";
     return `this node's Ethereum chain has not yet reached --trusted-block ${trusted.height}`;
   }
@@ -149,6 +158,8 @@ export class NodeSync {
   async start(execution: OpenExecution): Promise<void> {
     const { address, node } = this.options;
     const { client, store } = execution;
+    const onBegin = (): void => node.logger.info("verifies the restored chain");
+    await verifyRestored(execution, this.options.engine.rules, this.options.genesis, onBegin);
     this.execution = execution;
     // A checkpoint beside an empty chain only marks how far an interrupted download has come.
     const checkpoint = numberOf(client.chain.head) > 0 ? await storedCheckpoint(store) : undefined;
@@ -187,6 +198,7 @@ export class NodeSync {
     if (!this.isAbstaining) return;
     await this.guard!.release();
     await this.options.ask({ type: "abstain", isAbstaining: false });
+    this.options.onChange();
   }
 
   /** Resolves once the chain's store is no longer in use. */
@@ -205,7 +217,7 @@ export class NodeSync {
       node.logger.info("this validator's disk is new, so it signs only after a new block has shown that this is safe");
       await ask({ type: "abstain", isAbstaining: true });
     }
-    if (isJoining() && isEmpty && !(await this.download(execution))) return;
+    if (isJoining() && isEmpty && !this.options.isMined && !(await this.download(execution))) return;
     if (signal.aborted) return;
     this.isReady = true;
     onReady();

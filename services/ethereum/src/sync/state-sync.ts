@@ -77,7 +77,7 @@ export async function syncState(
   while (open.length + missing.length > 0) {
     while (open.length > 0 && missing.length < ANSWER_ITEMS) {
       const next = open.pop()!;
-      if (seen.has(next.key) || next.key.endsWith(EMPTY[next.kind].slice(-HASH_DIGITS))) continue;
+      if (seen.has(next.key) || isEmpty(next)) continue;
       seen.add(next.key);
       // A stored node may come from an interrupted download, so its children must be visited too.
       const value = await nodes.peek(next.key);
@@ -91,7 +91,7 @@ export async function syncState(
     }
     for (const [at, { key, kind }] of missing.splice(0, values.length).entries()) {
       const value = values[at]!;
-      if (bytesToUnprefixedHex(keccak256(value)) !== key.slice(-HASH_DIGITS)) {
+      if (!matchesKey(key, value)) {
         throw new SourceFailure("it has sent a part of the state that does not match its hash");
       }
       open.push(...decodeUntrusted(() => referencesIn(value, kind)));
@@ -101,6 +101,16 @@ export async function syncState(
     await nodes.write([]);
   }
   await chain.startAt(start);
+}
+
+/** Whether a reference is to the empty trie or to empty code, which no node stores. */
+export function isEmpty({ key, kind }: Reference): boolean {
+  return key.endsWith(EMPTY[kind].slice(-HASH_DIGITS));
+}
+
+/** Whether a trie node or a contract's code has the hash that its key names. */
+export function matchesKey(key: string, value: Uint8Array): boolean {
+  return bytesToUnprefixedHex(keccak256(value)) === key.slice(-HASH_DIGITS);
 }
 
 /**

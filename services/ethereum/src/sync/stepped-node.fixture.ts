@@ -95,6 +95,7 @@ export class SteppedNode {
       adapter: this.adapter,
       address: signer.address,
       isJoining: options.isJoining ?? (() => sources.length > 0),
+      isMined: kind === "proof-of-work",
       depth: DEPTH,
       prunes,
       sources: () => sources.map((_source, at) => String(at)),
