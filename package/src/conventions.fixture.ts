@@ -320,11 +320,11 @@ const CALLBACKS: Readonly<Record<string, (probes: Probes) => Promise<unknown>>> 
   async RunningProcess({ hook, listener, logger: log }) {
     const handler = hook("onRequest");
     const onRequest = (ctx: Context<Vocabulary>, id: number): void => {
-      ctx.output(handler());
+      ctx.output(ctx.note(handler()));
       ctx.reply(id, 1);
     };
-    const own = { process: { ...silent, onRequest }, onOutput: listener("onOutput"), logger: log };
-    await kept(await OPENERS.run(own)).request({});
+    const own = { process: { ...silent, onRequest }, onOutput: hook("onOutput"), onNote: listener("onNote") };
+    await kept(await OPENERS.run({ ...own, logger: log })).request({});
   },
   async Replicated({ awaited, hook, listener, logger: log }) {
     const [node, apply] = [kept(OPENERS["Node.constructor"]({ logger: log })), hook("apply")];

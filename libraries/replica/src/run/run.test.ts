@@ -113,11 +113,34 @@ test("an async handler is named, also if it only returns a promise", async (t) =
   assert.equal(member.isRunning, false);
 });
 
-test("an error of onOutput is printed, and the process goes on", async (t) => {
+test("an error of onOutput stops the member, because the process may wait for that output's effect", async (t) => {
+  t.mock.method(console, "error", () => {});
+  for (const onOutput of [() => Promise.reject(new Error("mine")), () => assert.fail(new Error("mine"))]) {
+    const errors: Error[] = [];
+    const member = await start(t, { onOutput, onFatal: (error) => errors.push(error) });
+    assert.match(String(await until(() => errors[0])), /Error: mine/);
+    await assert.rejects(member.request(1), { code: "closed" });
+  }
+});
+
+test("an error of onNote is printed, and the process goes on", async (t) => {
   const { mock } = t.mock.method(console, "error", () => {});
-  const member = await start(t, { onOutput: () => Promise.reject(new Error("mine")) });
+  const process = Object.assign(new Counter(), { onStart: (ctx: Context<V>) => ctx.note("hello" as never) });
+  const member = await start(t, { process, onNote: () => Promise.reject(new Error("mine")) });
   assert.match(String(await until(() => mock.calls[0]?.arguments)), /Error: mine/);
   assert.equal(await member.request(1), 1);
+});
+
+test("an output whose handler fails after close is logged, and is not fatal", async (t) => {
+  const { mock } = t.mock.method(console, "error", () => {});
+  const [handler, errors] = [Promise.withResolvers<void>(), [] as Error[]];
+  const onOutput = t.mock.fn(() => handler.promise);
+  const member = await start(t, { onOutput, onFatal: (error) => errors.push(error) });
+  await until(() => onOutput.mock.callCount() === 1);
+  await member.close();
+  handler.reject(new Error("mine"));
+  assert.match(String(await until(() => mock.calls[0]?.arguments)), /Error: mine/);
+  assert.deepEqual(errors, []);
 });
 
 test("missing codecs, a missing disk, and values that JSON would change are explained", async (t) => {

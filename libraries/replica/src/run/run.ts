@@ -45,16 +45,19 @@ export interface RunOptions<V extends Vocabulary, P = Process<V>> extends HostOp
   readonly timeoutMs?: number | undefined;
   /**
    * Receives each `ctx.output` of the process, in order and outside of any step. It is never called before `run` has
-   * resolved. It may be `async`, but the next output does not wait for it. If it fails, the error is logged.
+   * resolved. It may be `async`, but the next output does not wait for it. If it throws or rejects, the member stops
+   * and calls `onFatal`, because the process may wait for that output's effect, as a transaction does for its `settle`.
    */
   readonly onOutput?: NoInfer<(output: V["Output"], member: RunningProcess<V, P>) => unknown> | undefined;
   /**
-   * Receives each `ctx.note` of the process, under the same rules as `onOutput`. Notes are meant for logs and metrics.
+   * Receives each `ctx.note` of the process, in the same way as `onOutput`. Notes are meant for logs and metrics, so if
+   * it fails, the error is only logged.
    */
   readonly onNote?: NoInfer<(note: V["Note"]) => unknown> | undefined;
   /**
-   * Called if this member has stopped by itself: a handler has thrown, its disk has failed, or another member has
-   * refused it. All further requests reject as `closed`. The error also goes to the `logger`, and is never thrown.
+   * Called if this member has stopped by itself: a handler or `onOutput` has thrown, its disk has failed, or another
+   * member has refused it. All further requests reject as `closed`. The error also goes to the `logger`, and is never
+   * thrown.
    */
   readonly onFatal?: ((error: Error) => void) | undefined;
 }
@@ -152,6 +155,8 @@ export async function run<V extends Vocabulary, P = Process<V>>(
     }));
   };
   const fail = (cause: unknown): void => void close(0).then(() => callbacks.add(() => report(publicError(cause))));
+  // Once the member is stopping, the requests of `onOutput` are rejected, and there is nothing left to stop.
+  const onOutputError = (error: unknown): void => (closing === undefined ? fail(error) : callbacks.onError(error));
   const isPersistent = codecs.records !== undefined && codecs.mayForget !== true;
   const node = await createPortableNode(options, fail, isPersistent);
   const driver = node.host<V>({
@@ -160,7 +165,7 @@ export async function run<V extends Vocabulary, P = Process<V>>(
     process,
     messages: codecs.messages,
     records: codecs.records ?? NO_RECORDS,
-    onOutput: (output) => onOutput && callbacks.add(() => onOutput(output, member)),
+    onOutput: (output) => onOutput && callbacks.add(() => onOutput(output, member), onOutputError),
     onNote: (note) => onNote && callbacks.add(() => onNote(note)),
     onError: callbacks.onError,
     stopped: STOPPED,
@@ -193,28 +198,28 @@ export async function run<V extends Vocabulary, P = Process<V>>(
 }
 
 /**
- * Runs the application's callbacks in order, and never within a protocol step, so that their errors cannot stop the
- * member.
+ * Runs the application's callbacks in order, and never within a protocol step, so that their errors cannot leave a step
+ * half done.
  */
 class Callbacks {
   /** Calls that wait until `run` has resolved, because the application's callbacks may refer to its result. */
-  private early: (() => unknown)[] | undefined = [];
+  private early: (() => void)[] | undefined = [];
   readonly onError: (error: unknown) => void;
 
   constructor(logger: Log) {
     this.onError = (err) => logger.error({ err }, "a callback of the application has failed");
   }
 
-  add(call: () => unknown): void {
-    if (this.early !== undefined) return void this.early.push(call);
-    detached(() => void Promise.resolve().then(call).catch(this.onError));
+  add(call: () => unknown, onError: (error: unknown) => void = this.onError): void {
+    if (this.early !== undefined) return void this.early.push(() => this.add(call, onError));
+    detached(() => void Promise.resolve().then(call).catch(onError));
   }
 
   start(): void {
     soon(() => {
       const { early = [] } = this;
       this.early = undefined;
-      for (const call of early) this.add(call);
+      for (const add of early) add();
     });
   }
 }
