@@ -14,7 +14,7 @@ phone.mutate((items) => {
 const laptop = Replica.decode(todos, "laptop", phone.encode());
 
 // Offline: one device moves an item that the other completes.
-phone.mutate((items) => items.move(1, 0));
+phone.mutate((items) => items.move(1, 0), Date.now());
 laptop.mutate((items) => {
   items.at(1).done.enable();
   items.push().title.set("water plants");

@@ -74,7 +74,7 @@ test("changes arrive through a third replica, and equal versions have equal valu
         stock.at("pens").increment();
         tags.add(name);
         title.set(name);
-      });
+      }, 0);
       return replica;
     });
     for (const [from, to] of [
@@ -101,7 +101,7 @@ test("counters in a map equal a plain sum, also with negative shares, from delta
     const [replica, key, amount] = [replicas[random.below(3)]!, random.below(2), 1 + random.below(9)];
     const isUp = random.chance(1, 3);
     sums[key]! += isUp ? amount : -amount;
-    replica.mutate((all) => all.at(String(key))[isUp ? "increment" : "decrement"](amount));
+    replica.mutate((all) => all.at(String(key))[isUp ? "increment" : "decrement"](amount), 0);
     return replica.delta()!;
   });
   const [ofDeltas, ofStates] = ["d", "e"].map((name) => new Replica(mapOf(counter), name));
@@ -120,7 +120,7 @@ test("counters refuse fractions", () => {
     new Replica(upDownCounter, "a"),
     new Replica(boundedCounter, "a"),
   ]) {
-    assert.throws(() => replica.mutate(half), /whole|integer/);
+    assert.throws(() => replica.mutate(half, 0), /whole|integer/);
     assert.equal(replica.value, 0);
   }
 });
@@ -159,10 +159,10 @@ test("a replica that was restored from its encoding can remove an element, and o
 
 test("a deleted key is written again elsewhere with another type, and removing an absent key is harmless", () => {
   const [here, there] = ["a", "b"].map((name) => new Replica(jsonDocument, name));
-  here!.mutate((json) => json.set([], { key: { old: 1 } }));
+  here!.mutate((json) => json.set([], { key: { old: 1 } }), 0);
   here!.mutate((json) => json.remove(["key"]));
   there!.merge(here!.encode());
-  there!.mutate((json) => json.set(["key"], [2]));
+  there!.mutate((json) => json.set(["key"], [2]), 0);
   here!.mutate((json) => json.remove(["absent"]));
   here!.merge(there!.encode());
   there!.merge(here!.encode());

@@ -108,7 +108,7 @@ async function simulate(seed: number): Promise<void> {
       tab.far.close();
       tabs[at] = open(tab.replica.actor);
     } else if (choice === 1) {
-      server.mutate(({ items }) => items.push().set(step));
+      server.mutate(({ items }) => items.push().set(step), 0);
       safe.push(step);
     } else if (choice === 2)
       tab.replica.encode(server.version).then(
@@ -163,7 +163,7 @@ test("an edit is appended once however many tabs merge it, and an observer's own
 
 test("the caller may reuse a buffer as soon as it has been merged", async () => {
   const [browser, other] = [new Browser(), new Replica(schema, "other")];
-  other.mutate(({ last }) => last.set(7));
+  other.mutate(({ last }) => last.set(7), 0);
   const buffer = other.encode();
   browser.open("a").replica.merge(buffer);
   buffer.fill(0);

@@ -47,7 +47,7 @@ test("loading or merging an array of catch-ups and states gives the same state a
 
 test("the updates before a damaged one in an array are merged in full, and listeners hear of them", () => {
   const server = new Replica(todos, "server");
-  server.mutate((items) => ["a", "b", "c"].forEach((title) => items.push().title.set(title)));
+  server.mutate((items) => ["a", "b", "c"].forEach((title) => items.push().title.set(title)), 0);
   const client = Replica.decode(todos, "client", server.encode());
   const updates = [2, 0].map((index) => {
     const { version } = server;
@@ -65,11 +65,11 @@ test("loading searches the state once, however many catch-ups have overwritten o
   const server = new Replica(todos, "server");
   server.mutate((items) => {
     for (let i = 0; i < 500; i++) items.push().title.set(`item ${i}`);
-  });
+  }, 0);
   const log = [server.encode()];
   for (let i = 0; i < 40; i++) {
     const { version } = server;
-    server.mutate((items) => (i % 2 === 0 ? items.remove(i) : items.at(i).title.set("changed")));
+    server.mutate((items) => (i % 2 === 0 ? items.remove(i) : items.at(i).title.set("changed")), 0);
     // A server that has restarted has no log, so it cannot say where the removed dots were.
     log.push(Replica.decode(todos, "restarted", server.encode()).encode(version));
   }
@@ -87,15 +87,15 @@ test("a catch-up looks at as many dots in a long list as in a short one, also th
     const author = new Replica(todos, "author");
     author.mutate((items) => {
       for (let i = 0; i < length; i++) items.push().title.set(`item ${i}`);
-    });
+    }, 0);
     const [client, rows] = [Replica.decode(todos, "client", author.encode()), [author.encode()]];
     const direct = Replica.decode(todos, "direct", rows);
     author.delta();
     author.onUpdate((update) => rows.push(update));
-    author.mutate((items) => items.at(7).title.set("changed"));
+    author.mutate((items) => items.at(7).title.set("changed"), 0);
     author.mutate((items) => items.remove(3));
-    author.mutate((items) => items.move(5, 1));
-    author.mutate((items) => items.insert(9).title.set("new"));
+    author.mutate((items) => items.move(5, 1), 0);
+    author.mutate((items) => items.insert(9).title.set("new"), 0);
     const relay = Replica.decode(todos, "relay", rows);
     mock.resetCalls();
     direct.merge(author.encode(direct.version));
@@ -111,7 +111,7 @@ test("catch-ups do not grow while replicas pass their insertions around a ring",
   const ring = ["a", "b", "c"].map((actor) => new Replica(todos, actor));
   for (let i = 0; i < 300; i++) {
     const [from, to] = [ring[i % 3]!, ring[(i + 1) % 3]!];
-    from.mutate((items) => items.push().title.set("new"));
+    from.mutate((items) => items.push().title.set("new"), 0);
     const missed = from.encode(to.version);
     assert.ok(missed.length < 300, `${missed.length} bytes in round ${i}`);
     to.merge(missed);
@@ -120,7 +120,7 @@ test("catch-ups do not grow while replicas pass their insertions around a ring",
 
 test("a new replica is not sent the keys of what was removed", () => {
   const author = new Replica(mapOf(lww.number), "author");
-  author.mutate((all) => all.at("secret").set(1));
+  author.mutate((all) => all.at("secret").set(1), 0);
   author.mutate((all) => all.remove("secret"));
   assert.doesNotMatch(new TextDecoder().decode(author.encode({})), /secret/);
 });
@@ -154,11 +154,11 @@ test("one missed edit of a long list takes at most three times the bytes of Yjs,
 test("a replica that is further behind than the log of changes reaches still loses what was removed", () => {
   const type = mapOf(lww.number);
   const server = new Replica(type, "server");
-  server.mutate((all) => ["gone", "kept"].forEach((key) => all.at(key).set(0)));
+  server.mutate((all) => ["gone", "kept"].forEach((key) => all.at(key).set(0)), 0);
   const client = Replica.decode(type, "client", server.encode());
   server.mutate((all) => all.remove("gone"));
   for (let i = 0; i < LOG_SIZE; i++) {
-    server.mutate((all) => all.at("busy").set(i));
+    server.mutate((all) => all.at("busy").set(i), 0);
     server.delta();
   }
   client.merge(server.encode(client.version));
@@ -167,11 +167,11 @@ test("a replica that is further behind than the log of changes reaches still los
 
 test("a merge that is too large for the log of changes is still passed on", () => {
   const author = new Replica(todos, "author");
-  author.mutate((items) => items.push().title.set("first"));
+  author.mutate((items) => items.push().title.set("first"), 0);
   const [relay, client] = ["relay", "client"].map((actor) => Replica.decode(todos, actor, author.encode()));
   author.mutate((items) => {
     for (let i = 0; i < LOG_SIZE; i++) items.push().title.set("more");
-  });
+  }, 0);
   relay!.merge(author.encode(relay!.version));
   client!.merge(relay!.encode(client!.version));
   assert.equal(client!.value.length, LOG_SIZE + 1);
@@ -180,11 +180,11 @@ test("a merge that is too large for the log of changes is still passed on", () =
 test("the log of changes does not keep more than its size of long keys that were removed", () => {
   const type = mapOf(lww.number);
   const server = new Replica(type, "server");
-  server.mutate((all) => all.at("kept").set(0));
+  server.mutate((all) => all.at("kept").set(0), 0);
   const { version } = server;
   for (let i = 0; i < 400; i++) {
     const key = String(i).padEnd(1000, "x");
-    server.mutate((all) => all.at(key).set(0));
+    server.mutate((all) => all.at(key).set(0), 0);
     server.mutate((all) => all.remove(key));
   }
   assert.ok(server.encode(version).length < 100);
@@ -229,12 +229,12 @@ test("a removal reaches a replica that caught up in the middle of the same mutat
 
 test("a catch-up from within mutate has the edits so far, which the log of changes lacks", () => {
   const author = new Replica(todos, "author");
-  author.mutate((items) => items.push().title.set("before"));
+  author.mutate((items) => items.push().title.set("before"), 0);
   const other = Replica.decode(todos, "other", author.encode());
   author.mutate((items) => {
     items.push().title.set("within");
     other.merge(author.encode(other.version));
-  });
+  }, 0);
   other.merge(author.encode(other.version));
   assert.deepEqual(other.value, author.value);
 });

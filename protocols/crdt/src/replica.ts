@@ -150,7 +150,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     return Math.max(this.state.context.gaps, this.state.merged.gaps);
   }
 
-  mutate(edit: (handle: Handle) => void, wallMs: number = 0): void {
+  mutate(edit: (handle: Handle) => void, wallMs?: number): void {
     this.begin(wallMs);
     try {
       edit(this.root);
@@ -315,7 +315,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   }
 
   /** Begins a change, unless it would add this replica's actor to a state that has no room for another. */
-  private begin(wallMs: number): void {
+  private begin(wallMs: number | undefined): void {
     const { state, limits } = this;
     if (!this.hasEdited && state.actors.length > limits.actors) throw tooManyActors(limits.actors);
     state.begin(wallMs);

@@ -40,7 +40,7 @@ test("an edit of a list is about as large after 3,500 reloads as after ten", () 
 test("new actors do not enlarge moves, tree nodes or JSON elements at either end", () => {
   const type = map({ steps: list(counter), folders: tree(counter), json: jsonDocument });
   let replica = new Replica(type, "100");
-  replica.mutate(({ steps, json }) => [steps.push(), steps.push(), json.set([], [])]);
+  replica.mutate(({ steps, json }) => [steps.push(), steps.push(), json.set([], [])], 0);
   const sizes = Array.from({ length: 60 }, (_, visit) => {
     replica = Replica.decode(type, String(101 + visit), replica.encode());
     replica.mutate(({ steps, folders, json }) => {
@@ -61,7 +61,7 @@ test("two actors' runs do not interleave, even if each reloads after every inser
     let replica = new Replica(type, actor);
     for (const n of [1, 2, 3]) {
       replica = Replica.decode(type, actor, replica.encode());
-      replica.mutate((items) => items.push().set(actor + n));
+      replica.mutate((items) => items.push().set(actor + n), 0);
     }
     return replica.encode();
   });
@@ -116,7 +116,7 @@ test("a value that could not be loaded again is refused when it is written", () 
     folders: tree(lww.string),
   });
   const replica = new Replica(type, "a");
-  replica.mutate(({ json, document }) => [json.set(nested(64)), document.set([], nested(64))]);
+  replica.mutate(({ json, document }) => [json.set(nested(64)), document.set([], nested(64))], 0);
   const saved = replica.encode();
   const edits: readonly ((handle: HandleOf<typeof type>) => unknown)[] = [
     ({ json }) => json.set(nested(65)),
@@ -128,7 +128,7 @@ test("a value that could not be loaded again is refused when it is written", () 
     ({ folders }) => folders.create(null as never),
     ({ folders }) => folders.create("no such node"),
   ];
-  for (const edit of edits) assert.throws(() => replica.mutate(edit), /^(Type|Range)Error/, String(edit));
+  for (const edit of edits) assert.throws(() => replica.mutate(edit, 0), /^(Type|Range)Error/, String(edit));
   assert.deepEqual(replica.encode(), saved);
   assert.deepEqual(Replica.decode(type, "b", saved).value, replica.value);
 });

@@ -11,7 +11,7 @@ const second = list(map({ title: lww.string, done: flag, tags: set.string }));
 
 test("an added field reads as empty in stored data and in the deltas of old replicas", () => {
   const old = new Replica(first, "old");
-  old.mutate((todos) => todos.push().title.set("pack"));
+  old.mutate((todos) => todos.push().title.set("pack"), 0);
   const expected = [{ title: "pack", done: false, tags: new Set() }];
   assert.deepEqual(Replica.decode(second, "new", old.encode()).value, expected);
   const fresh = new Replica(second, "new");
@@ -36,7 +36,7 @@ test("an old replica hides, stores and forwards unknown fields, and removes them
 test("a changed type is rejected with the name of the field, and the replica is unchanged", () => {
   const [text, number] = [map({ todos: first }), map({ todos: list(map({ title: counter })) })];
   const author = new Replica(text, "author");
-  author.mutate(({ todos }) => todos.push().title.set("pack"));
+  author.mutate(({ todos }) => todos.push().title.set("pack"), 0);
   const error = {
     code: "wrongType",
     message: /field "todos\.\*\.title" has the type counter in this replica, but lww\.string in/,

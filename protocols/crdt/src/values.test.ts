@@ -39,7 +39,7 @@ test("an unpaired surrogate becomes U+FFFD, locally and at other replicas", () =
   assert.equal(wellFormed("a\ud800b\udc00 \ud83d\ude00"), "a\ufffdb\ufffd \ud83d\ude00");
   const type = mapOf(lww.string);
   const [a, b] = [new Replica(type, "a"), new Replica(type, "b")];
-  a.mutate((entries) => entries.at("k\ud800").set("v\udc00"));
+  a.mutate((entries) => entries.at("k\ud800").set("v\udc00"), 0);
   b.merge(a.delta());
   assert.deepEqual(a.value, b.value);
   const [c, d] = [new Replica(set.string, "a"), new Replica(set.string, "b")];
@@ -52,7 +52,7 @@ test("an unpaired surrogate becomes U+FFFD, locally and at other replicas", () =
 test("modifying an object after it was set or read does not change the replica", () => {
   const replica = new Replica(lww.json, "a");
   const given = { list: [1] };
-  replica.mutate((register) => register.set(given));
+  replica.mutate((register) => register.set(given), 0);
   given.list.push(2);
   assert.deepEqual(replica.value, { list: [1] });
   assert.throws(() => (replica.value as typeof given).list.push(3), TypeError);
@@ -62,7 +62,7 @@ test("other replicas can decode a document of maximum depth, and a deeper one ca
   const deepest = Array.from({ length: MAX_NESTING - 1 }, (_, i) => `k${i}`);
   const type = list(mapOf(jsonDocument));
   const [a, b] = [new Replica(type, "a"), new Replica(type, "b")];
-  a.mutate((documents) => documents.push().at("d").set(deepest, 1));
+  a.mutate((documents) => documents.push().at("d").set(deepest, 1), 0);
   b.merge(a.delta());
   assert.deepEqual(b.value, a.value);
   a.mutate((documents) => {
@@ -74,5 +74,5 @@ test("other replicas can decode a document of maximum depth, and a deeper one ca
           .set([...deepest, "more"], 1),
       /nests at most/,
     );
-  });
+  }, 0);
 });

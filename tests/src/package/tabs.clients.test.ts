@@ -401,7 +401,7 @@ test("the catch-ups in IndexedDB add little to the work of a tab that opens or w
   const [withOne, withAll, isEqual] = await page.evaluate<[number, number, boolean]>(`(async () => {
     const schema = crdt.list(crdt.map({ title: crdt.lww.string }));
     const server = new crdt.Replica(schema, "server");
-    server.mutate((items) => { for (let i = 0; i < 10_000; i++) items.push().title.set("item " + i); });
+    server.mutate((items) => { for (let i = 0; i < 10_000; i++) items.push().title.set("item " + i); }, Date.now());
     let stored = await crdt.openStoredReplica(schema, "board");
     stored.merge(server.encode());
     await stored.saved();
@@ -409,7 +409,7 @@ test("the catch-ups in IndexedDB add little to the work of a tab that opens or w
     const behind = await crdt.openStoredReplica(schema, "board");
     const loopsAfter = async (catchUps) => {
       for (let i = 0; i < catchUps; i++) {
-        server.mutate((items) => (i % 2 ? items.remove(i) : items.at(i).title.set("changed")));
+        server.mutate((items) => (i % 2 ? items.remove(i) : items.at(i).title.set("changed")), Date.now());
         stored.merge(server.encode(stored.version));
       }
       let loops = 0;

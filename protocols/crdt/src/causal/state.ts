@@ -120,6 +120,8 @@ export class State {
 
   /** The wall clock of the current change; `undefined` between changes. */
   private wallMs: number | undefined = undefined;
+  /** Whether the caller has passed that time. */
+  private hasTime = false;
   private minted = 0;
   private changed = false;
   /** The dots that the current change has removed or amended. */
@@ -157,11 +159,13 @@ export class State {
   }
 
   /** Begins a change. */
-  begin(wallMs: number): void {
+  begin(givenMs: number | undefined): void {
+    const wallMs = givenMs === undefined ? 0 : givenMs;
     if (this.wallMs !== undefined) throw new TypeError("mutate cannot be called within mutate");
     if (!(wallMs >= 0 && wallMs < MAX_MS))
       throw new RangeError(`wallMs is ${wallMs}, but must be milliseconds since 1970`);
     this.wallMs = Math.floor(wallMs);
+    this.hasTime = givenMs !== undefined;
     this.minted = 0;
     this.changed = false;
   }
@@ -198,6 +202,18 @@ export class State {
     // An unsent dot need not go into the log as a removal. No other replica has it, so every catch-up includes it
     // anyway.
     if (!this.isUnsent(dot)) this.covered.push(dot);
+  }
+
+  /**
+   * Refuses an edit of which the last one wins, unless the change has a time. Without one, an edit that was made
+   * offline last week could win against today's. Call it before the edit changes anything.
+   */
+  requireTime(edit: string): void {
+    this.mustChange();
+    if (this.hasTime) return;
+    throw new TypeError(
+      `${edit} needs the time, which decides between concurrent edits: call mutate(edit, Date.now())`,
+    );
   }
 
   /**

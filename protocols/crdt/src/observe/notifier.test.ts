@@ -53,7 +53,7 @@ test("a change has the path of the part that changed, at the author and after a 
   const heard: unknown[] = [];
   for (const replica of [here, there]) replica.observe((changes, { local }) => heard.push([local, changes]));
   const expect = (edit: (root: typeof here.root) => void, ...changes: ValueChange[]): void => {
-    here.mutate(edit);
+    here.mutate(edit, 0);
     there.merge(here.encode(there.version));
     assert.deepEqual(heard.splice(0), [
       [true, changes],
@@ -89,12 +89,12 @@ test("reporting one edit of a long list reads only the element that changed", ()
     placeOf: { value: (...all: Parameters<typeof plain.placeOf>) => (reads++, plain.placeOf(...all)) },
   });
   const author = new Replica(plain, "author");
-  author.mutate((items) => Array.from({ length: 2000 }, (_, i) => items.push().set(i)));
+  author.mutate((items) => Array.from({ length: 2000 }, (_, i) => items.push().set(i)), 0);
   const viewer = Replica.decode(counting, "viewer", author.delta()!);
   viewer.observe(() => viewer.root.at(0).value);
   assert.equal(viewer.root.length, 2000);
   reads = 0;
-  author.mutate((items) => items.at(1000).set(-1));
+  author.mutate((items) => items.at(1000).set(-1), 0);
   viewer.merge(author.delta());
   assert.equal(reads, 2);
 });
@@ -102,12 +102,12 @@ test("reporting one edit of a long list reads only the element that changed", ()
 test("a listener that edits or throws does not disturb the others", () => {
   const replica = new Replica(list(lww.number), "a");
   replica.observe(() => {
-    if (replica.root.length === 1) replica.mutate((items) => items.insert(0).set(2));
+    if (replica.root.length === 1) replica.mutate((items) => items.insert(0).set(2), 0);
     throw new Error("from a listener");
   });
   let view = replica.value;
   replica.observe((changes) => (view = applyChanges(view, changes)));
-  assert.throws(() => replica.mutate((items) => items.push().set(1)), /from a listener/);
+  assert.throws(() => replica.mutate((items) => items.push().set(1), 0), /from a listener/);
   assert.deepEqual(view, [2, 1]);
 });
 

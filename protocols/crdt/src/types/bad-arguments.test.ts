@@ -28,7 +28,7 @@ function testRefusals<H>(
 ): void {
   test(`a call that ${type.name} refuses changes nothing`, () => {
     const original = new Replica(type, "a");
-    original.mutate(fill);
+    original.mutate(fill, 0);
     const saved = original.encode();
     for (const [method, length] of Object.entries(methods) as [string, number][]) {
       let replica = Replica.decode(type, "a", saved);
@@ -82,7 +82,7 @@ test("properties that are undefined are omitted, locally and at other replicas",
     doc.set([0], profile);
     doc.insert([], 1, profile);
     last.set(profile);
-  });
+  }, 0);
   const expected = { homes: [{ city: "Rome" }] };
   assert.deepEqual(replica.value, { doc: [expected, expected], last: expected });
   assert.deepEqual(Replica.decode(type, "b", replica.encode()).value, replica.value);
@@ -97,5 +97,5 @@ test("a Date, a path with undefined and a fractional index are refused", () => {
     assert.throws(() => doc.insert([], 0.5, 1), /not an integer/);
     assert.throws(() => doc.move([], 0, 0.5), /not an integer/);
     assert.throws(() => nodes.create(undefined, 0.5), /not an integer/);
-  });
+  }, 0);
 });

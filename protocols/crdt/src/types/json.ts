@@ -117,6 +117,7 @@ class JsonHandle extends Handle<Json | undefined> {
     const existing = path.findLastIndex((key) => typeof key === "number") + 1;
     let target = this.find(path.slice(0, existing));
     if (target === undefined) throw new RangeError("the index is out of range");
+    this.cursor.state.requireTime("a write to a JSON document");
     for (const key of path.slice(existing) as string[]) {
       if (target.kind !== "object") target.become(OBJECT);
       target = target.entries().at(key);
@@ -139,6 +140,7 @@ class JsonHandle extends Handle<Json | undefined> {
     const array = this.find(path);
     if (array?.kind !== "array") throw new TypeError("insert needs an array");
     const normal = normalJson(value, MAX_NESTING - path.length - 1);
+    this.cursor.state.requireTime("a write to a JSON document");
     array.elements().insert(index).assign(normal);
   }
 

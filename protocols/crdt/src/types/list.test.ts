@@ -22,14 +22,14 @@ function addAndFinish(items: Todos): void {
 /** Creates enough unused positions to cause a sweep. */
 function churn(replica: Replica<unknown, Todos>, count = 1500): void {
   for (let i = 0; i < count; i++) {
-    replica.mutate((items) => items.push().set("short-lived"));
+    replica.mutate((items) => items.push().set("short-lived"), 0);
     replica.mutate((items) => items.remove(items.length - 1));
   }
 }
 
 function listOf(actor: string, ...values: string[]): Replica<readonly (string | undefined)[], Todos> {
   const replica = new Replica(todos, actor);
-  replica.mutate((items) => values.forEach((value) => items.push().set(value)));
+  replica.mutate((items) => values.forEach((value) => items.push().set(value)), 0);
   return replica;
 }
 
@@ -43,7 +43,7 @@ function testGrowth<Handle>(
       let replica = new Replica(type, "0");
       for (let i = 0; i < 500; i++) {
         if (i % 50 === 0) replica = Replica.decode(type, String((i / 50) % actors), replica.encode());
-        replica.mutate((handle) => edit(handle, i));
+        replica.mutate((handle) => edit(handle, i), 0);
       }
       const saved = replica.encode();
       assert.ok(saved.length < 50 * 500, `${saved.length} bytes`);
@@ -63,7 +63,7 @@ testGrowth("the middle of a JSON array", jsonDocument, (json, i) => {
 test("deltas in any order give the author's bytes, and one position for each insertion and move", () => {
   const [author, reader] = [listOf("a"), listOf("b")];
   const deltas = Array.from({ length: 200 }, () => {
-    author.mutate(addAndFinish);
+    author.mutate(addAndFinish, 0);
     return author.delta()!;
   });
   assert.ok(deltas.at(-1)!.length < 3 * 200);
@@ -76,7 +76,7 @@ test("deltas in any order give the author's bytes, and one position for each ins
 test("after a removal and a sweep, a concurrent edit or a kept handle restores an element in its place", () => {
   for (const isLocal of [false, true]) {
     const phone = listOf("phone", "a", "c");
-    phone.mutate((items) => items.insert(1).set("b"));
+    phone.mutate((items) => items.insert(1).set("b"), 0);
     const laptop = Replica.decode(todos, "laptop", phone.encode());
     let shown = phone.value;
     phone.observe((changes) => (shown = applyChanges(shown, changes)));
@@ -84,8 +84,8 @@ test("after a removal and a sweep, a concurrent edit or a kept handle restores a
     const kept = editor.root.at(1);
     phone.mutate((items) => items.remove(1));
     churn(phone);
-    editor.mutate(() => kept.set("B"));
-    laptop.mutate((items) => items.at(0).set("A"));
+    editor.mutate(() => kept.set("B"), 0);
+    laptop.mutate((items) => items.at(0).set("A"), 0);
     phone.merge(laptop.encode());
     laptop.merge(phone.encode());
     assert.deepEqual(phone.value, ["A", "B", "c"]);
@@ -98,7 +98,7 @@ test("a sweep keeps the positions of elements and moves, also in another release
   const newer = new Replica(map({ title: lww.string, todos }), "newer");
   const older = new Replica(map({ title: lww.string }), "older");
   for (const count of [600, 1]) {
-    for (let i = 0; i < count; i++) newer.mutate((board) => addAndFinish(board.todos));
+    for (let i = 0; i < count; i++) newer.mutate((board) => addAndFinish(board.todos), 0);
     older.merge(newer.encode());
   }
   assert.deepEqual(older.encode(), newer.encode());
@@ -117,7 +117,7 @@ test("the positions of removed elements and of rejected messages do not pile up"
 /** Returns a list whose first element has moved to the end, and that element's stores, for a test to tamper with. */
 function exposedMove() {
   const replica = listOf("a", "a", "b");
-  replica.mutate((items) => items.move(0, 1));
+  replica.mutate((items) => items.move(0, 1), 0);
   const element = [...(replica["state"].root as Node).children.values()][0] as Node;
   const move = (element.children.get(1) as Leaf).items[0] as { place: Position | undefined };
   return { replica, element, move };
@@ -136,7 +136,7 @@ test("a list with a path of 20,000 steps can be loaded, edited and merged", () =
     });
   }
   const other = Replica.decode(todos, "b", replica.encode());
-  other.mutate((items) => items.insert(1).set("c"));
+  other.mutate((items) => items.insert(1).set("c"), 0);
   replica.merge(other.encode());
   assert.deepEqual(replica.value, ["b", "c", "a"]);
 });
@@ -157,8 +157,8 @@ test("one dot with two different positions reveals a duplicate actor", () => {
     (items: Todos, to: number) => items.move(0, to),
   ]) {
     const [one, twin] = [listOf("a", "x", "y", "z"), listOf("a", "x", "y", "z")];
-    one.mutate((items) => edit(items, 1));
-    twin.mutate((items) => edit(items, 2));
+    one.mutate((items) => edit(items, 1), 0);
+    twin.mutate((items) => edit(items, 2), 0);
     twin.mutate((items) => items.push());
     assert.throws(() => Replica.decode(todos, "b", one.encode()).merge(twin.encode()), { code: "duplicateActor" });
   }

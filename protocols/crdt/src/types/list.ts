@@ -140,6 +140,7 @@ export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]>
   move(from: number, to: number): void {
     const element = this.elementAt(from);
     checkIndex(to, this.length - 1);
+    this.cursor.state.requireTime("a move in a list");
     if (from === to) return;
     const place = this.placeFor(to > from ? to + 1 : to);
     const written = this.cursor.state.wallTime();

@@ -16,6 +16,8 @@ import { type Leaf, type Store } from "../causal/stores.ts";
 import { boolean, json, type Json, number, type Scalar, string } from "../values.ts";
 import { frozen, Handle, leafType, type Type } from "./type.ts";
 
+type RegisterKind = "lww" | "mv";
+
 /** A value and the time of its write. */
 interface Dated<T> extends Timestamp {
   readonly value: T;
@@ -51,14 +53,21 @@ export function lastOf(leaf: Leaf | undefined, state: State): Timestamp | undefi
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- what is written and what is read differ
 export class RegisterHandle<T, Value> extends Handle<Value> {
   private readonly scalar: Scalar<T>;
+  private readonly kind: RegisterKind;
 
-  constructor(type: Type<Value, unknown>, cursor: Cursor, scalar: Scalar<T>) {
+  constructor(type: Type<Value, unknown>, cursor: Cursor, scalar: Scalar<T>, kind: RegisterKind) {
     super(type, cursor);
     this.scalar = scalar;
+    this.kind = kind;
   }
 
+  /**
+   * Replaces the values that this replica has seen.
+   * @throws TypeError if this is an `lww`, and `mutate` has not been given the time.
+   */
   set(value: T): void {
     const normal = this.scalar.normal(value);
+    if (this.kind === "lww") this.cursor.state.requireTime("a write to an lww");
     this.cursor.replace({ ...this.cursor.state.wallTime(), value: normal });
   }
 
@@ -73,7 +82,7 @@ type LastWriterType<T> = RegisterType<T, T | undefined>;
 type MultiValueType<T> = RegisterType<T, readonly T[]>;
 
 function register<T, Value>(
-  kind: string,
+  kind: RegisterKind,
   scalar: Scalar<T>,
   read: (store: Store | undefined, state: State) => Value,
 ): RegisterType<T, Value> {
@@ -82,7 +91,7 @@ function register<T, Value>(
     dated: true,
     item: datedCodec(scalar.codec),
     read,
-    open: (type, cursor) => new RegisterHandle(type, cursor, scalar),
+    open: (type, cursor) => new RegisterHandle(type, cursor, scalar, kind),
   });
 }
 

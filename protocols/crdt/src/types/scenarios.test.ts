@@ -42,7 +42,7 @@ function sync<Value, Handle>(...all: readonly Replica<Value, Handle>[]): void {
 function edit<Value, Handle>(
   replica: Replica<Value, Handle>,
   change: (handle: Handle) => void,
-  wallMs?: number,
+  wallMs: number = 0,
 ): Uint8Array {
   replica.mutate(change, wallMs);
   return replica.delta()!;

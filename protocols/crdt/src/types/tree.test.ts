@@ -46,7 +46,7 @@ function plant(replica: Tree, ...values: readonly string[]): NodeName[] {
       handle.at(node).set(value);
       names.push(node);
     }
-  });
+  }, 0);
   return names;
 }
 
@@ -63,7 +63,7 @@ test("of two concurrent moves that would create a cycle, the later one has no ef
 test("a node moved out of a removed parent survives; a node moved into it is removed", () => {
   const [a, b] = replicas(2);
   const [parent, inner, outer] = plant(a!, "parent", "inner", "outer");
-  a!.mutate((handle) => handle.move(inner!, parent!));
+  a!.mutate((handle) => handle.move(inner!, parent!), 0);
   sync(a!, b!);
   a!.mutate((handle) => handle.remove(parent!), 10);
   b!.mutate((handle) => handle.move(inner!, ROOT), 20);
@@ -94,7 +94,7 @@ test("a node keeps its parent if its move has no effect, and does not move to th
   a!.mutate((handle) => {
     handle.move(x!, folder!);
     handle.move(y!, folder!);
-  });
+  }, 0);
   sync(a!, b!);
   a!.mutate((handle) => handle.move(x!, y!), 100);
   b!.mutate((handle) => handle.move(y!, x!), 200);
@@ -121,7 +121,7 @@ test("a node cannot be moved under itself, and a removed node does not exist", (
     handle.remove(x!);
     assert.ok(!handle.has(y!));
     assert.throws(() => handle.at(y!));
-  });
+  }, 0);
 });
 
 test("three thousand moves are replayed once after a late one, and stable ones are collected", () => {

@@ -162,6 +162,7 @@ export class TreeHandle<T extends AnyType> extends Handle<readonly TreeNode<Valu
    */
   move(node: NodeName, parent: NodeName, index?: number): boolean {
     if (node === ROOT || !this.has(node) || !this.has(parent)) throw new RangeError(NO_NODE);
+    this.cursor.state.requireTime("a move in a tree");
     if (isWithin(this.outline(), parent, node)) return false;
     this.put(node, parent, index);
     return true;
