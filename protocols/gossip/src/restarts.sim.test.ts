@@ -1,6 +1,6 @@
 /**
- * Members that restart find their cluster again (gossip-G49), get no old events (gossip-G50, gossip-G51), and are heard
- * by the others (gossip-G52).
+ * Members that restart or were cut off find their cluster again (gossip-G49), catch up on the events that they have
+ * missed (gossip-G51), and are heard by the others (gossip-G52).
  */
 
 import assert from "node:assert/strict";
@@ -77,6 +77,16 @@ function everywhere(name: string, nodes: readonly string[]): readonly string[] {
 }
 
 /**
+ * Checks that the event and the query `new` have reached each of `nodes` once. Only the members in `forgetful` may have
+ * got the earlier events too, and only once.
+ */
+function assertHeard(heard: readonly string[], nodes: readonly string[], forgetful: readonly string[], what: string) {
+  const earlier = new Set(forgetful.flatMap((node) => ["v1", "v2", "v3"].map((name) => `${node} ${name}`)));
+  assert.deepEqual(heard.filter((each) => !earlier.has(each)).toSorted(), everywhere("new", nodes), what);
+  assert.equal(new Set(heard).size, heard.length, what);
+}
+
+/**
  * Restarts the first members of a cluster, among them its seeds, in several ways. Yields each cluster once its lists
  * are full.
  */
@@ -104,7 +114,7 @@ function* batchRestarts(seed: number) {
           assert.ok(waits < 300, `the lists become full: ${what}`);
           run(200);
         }
-        yield { ...restarted, what, all, sender: batch[seed % batchSize]! };
+        yield { ...restarted, what, all, batch, sender: batch[seed % batchSize]! };
       }
     }
   }
@@ -121,14 +131,14 @@ test("after at least 98 of 100 batch restarts, a member's events arrive as soon 
       send("new", sender);
       run(5000);
       runs++;
-      if (heard.length !== 2 * all.length) mute.push(`${what}, seed ${seed}`);
+      if (heard.filter((each) => each.includes(" new")).length !== 2 * all.length) mute.push(`${what}, seed ${seed}`);
     }
   }
   assert.ok(mute.length <= 0.02 * runs, mute.join("; "));
 });
 
 for (let seed = 1; seed <= SEEDS; seed++) {
-  test(`seeds that restart rejoin, and hear only new events (seed ${seed})`, () => {
+  test(`seeds that restart rejoin, and one that has left hears only new events (seed ${seed})`, () => {
     for (const seeds of [["a"], ["a", "b"]]) {
       for (const how of ["leave", "crash"] as const) {
         for (const downMs of [1000, 400_000]) {
@@ -141,18 +151,18 @@ for (let seed = 1; seed <= SEEDS; seed++) {
           assert.deepEqual(NODES.map(alive), Array(5).fill("abcde"), what);
           send("new");
           run(5000);
-          assert.deepEqual(heard.toSorted(), everywhere("new", NODES), what);
+          assertHeard(heard, NODES, how === "leave" && seeds.length === 1 ? [] : seeds, what);
         }
       }
     }
   });
 
-  test(`members that restart with their seeds receive no old events, and their own events arrive (seed ${seed})`, () => {
-    for (const { what, all, sender, heard, run, send } of batchRestarts(seed)) {
+  test(`members that restart with their seeds are heard, and nobody else gets old events (seed ${seed})`, () => {
+    for (const { what, all, batch, sender, heard, run, send } of batchRestarts(seed)) {
       run(120_000);
       send("new", sender);
       run(5000);
-      assert.deepEqual(heard.toSorted(), everywhere("new", all), what);
+      assertHeard(heard, all, batch, what);
     }
   });
 
@@ -184,6 +194,46 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     run(70_000);
     assert.equal(alive("a"), "ae");
     assert.deepEqual(heard, everywhere("alone", ["e"]));
+  });
+
+  test(`a member that was cut off gets each event of that time once, and so do the others (seed ${seed})`, () => {
+    for (const cutMs of [3000, 120_000]) {
+      for (const member of ["a", "c"]) {
+        const { simulation, heard, run, send } = cluster(seed, ["a"]);
+        simulation.partition([member]);
+        send("outside");
+        send("inside", member);
+        run(cutMs);
+        simulation.heal();
+        run(240_000);
+        const expected = NODES.flatMap((node) => [`${node} inside`, `${node} outside`]);
+        assert.deepEqual(heard.filter((each) => !each.endsWith("?")).toSorted(), expected, `${member}, ${cutMs} ms`);
+      }
+    }
+  });
+
+  test(`a rolling restart repeats no event if each member joins through a running seed (seed ${seed})`, () => {
+    for (const how of ["leave", "crash"] as const) {
+      const { heard, run, start, stop, alive } = cluster(seed, ["a", "b"]);
+      for (const node of NODES) {
+        stop(how, node);
+        run(500);
+        start(node);
+        run(70_000);
+      }
+      assert.deepEqual([NODES.map(alive), heard], [Array(5).fill("abcde"), []], how);
+    }
+  });
+
+  test(`a seed that has crashed gets the event that it has missed, as in Serf (seed ${seed})`, () => {
+    const { heard, run, start, stop, send } = cluster(seed, ["a"]);
+    stop("crash", "a");
+    send("missed");
+    run(60_000);
+    heard.length = 0;
+    start("a");
+    run(70_000);
+    assert.deepEqual(heard.toSorted(), ["a missed", "a v1", "a v2", "a v3"]);
   });
 
   test(`a member with a snapshot gets exactly the event that it has missed (seed ${seed})`, () => {

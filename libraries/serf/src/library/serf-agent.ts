@@ -99,7 +99,8 @@ export class SerfAgent {
   /**
    * Opens the agent's port, and joins the cluster of its `seeds`. It resolves when it has the member list of one of
    * them, or when each has failed once. In that case it logs a warning, starts alone, and keeps trying. Events from
-   * before the join are not delivered, unless they are still spreading.
+   * before the join are not delivered, unless they are still spreading. If no running member answers and the cluster
+   * finds this member later, it may get the last 512 events.
    * @throws TypeError or RangeError for a wrong option. QuorateError `address` if the port is in use, `cancelled`, or
    *   `unavailable` if you have set a `timeoutMs` and it has passed. The port is then free again.
    * @example

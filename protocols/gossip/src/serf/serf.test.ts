@@ -279,7 +279,7 @@ test("an event that is too long is refused", () => {
   assert.deepEqual(harness.responses.get(fits), { type: "sent", ltime: 1 });
 });
 
-test("a push/pull advances the clocks, and delivers the events that gossip lost only to a node with a snapshot", () => {
+test("a push/pull advances the clocks, and delivers the events that gossip lost, with or without a snapshot", () => {
   for (const snapshot of [false, true]) {
     const harness = serfHarness(["b"], { snapshot });
     exchange(harness, {
@@ -288,10 +288,10 @@ test("a push/pull advances the clocks, and delivers the events that gossip lost 
       queryLTime: 30,
       events: [{ ltime: 19, events: [{ name: "lost", payload: NOTHING }] }],
     });
-    assert.equal(harness.outputsOf("userEvent").length, snapshot ? 1 : 0);
+    assert.equal(harness.outputsOf("userEvent").length, 1);
     assert.deepEqual(harness.node.clockTimes, [10, 20, 30]);
     receiveUser(harness, event(19, "lost"));
-    assert.equal(harness.outputsOf("userEvent").length, 1, "gossip delivers it, unless the push/pull has");
+    assert.equal(harness.outputsOf("userEvent").length, 1, "late gossip does not repeat it");
   }
 });
 
@@ -337,8 +337,7 @@ test("a node whose name is claimed goes on if nobody says who owns it", () => {
 
 test("a join without replay delivers no past events", () => {
   for (const replay of [false, true]) {
-    // With a snapshot, a node takes events from every push/pull, so only the join's own rule holds these back.
-    const harness = serfHarness([], { snapshot: true });
+    const harness = serfHarness([]);
     harness.request({ type: "join", addresses: ["b"], replay });
     const [asked] = harness.streams();
     assert.ok(asked?.message.type === "pushPull");
@@ -352,6 +351,24 @@ test("a join without replay delivers no past events", () => {
     });
     assert.equal(harness.outputsOf("userEvent").length, replay ? 1 : 0);
   }
+});
+
+test("a push/pull that overtakes a join's reply delivers no past events, and a later one delivers the newer ones", () => {
+  const harness = serfHarness([]);
+  harness.request({ type: "join", addresses: ["b"], replay: false });
+  const [asked] = harness.streams();
+  assert.ok(asked?.message.type === "pushPull");
+  const events = [5, 6].map((ltime) => ({ ltime, events: [{ name: `at ${ltime}`, payload: NOTHING }] }));
+  const state = { ...EMPTY_STATE, eventLTime: 7, events };
+  const other = { type: "pushPull", exchange: 9, reply: false, join: false, members: [], state } as const;
+  harness.receiveStream("c", other);
+  const atJoin = { ...state, eventLTime: 6, events: events.slice(0, 1) };
+  harness.receiveStream("b", { ...other, exchange: asked.message.exchange, reply: true, join: true, state: atJoin });
+  harness.receiveStream("c", other);
+  assert.deepEqual(
+    harness.outputsOf("userEvent").map(({ event }) => event.name),
+    ["at 6"],
+  );
 });
 
 // Leaving and rejoining.

@@ -432,6 +432,9 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   private mergeState(ctx: Ctx, state: SerfState, replay: boolean | undefined): void {
+    // A seed that has left and restarted comes back without a join of its own, which it does not in Serf (gossip-G49).
+    // This exchange stands in for that join, or the seed would deliver the events from before its restart again.
+    const isReturn = replay === undefined && this.events.clock.time === 1 && state.left.includes(this.name);
     // The sender reports the next value of each Lamport clock, so the last time that it used is one less.
     this.members.clock.witness(state.ltime - 1);
     this.events.clock.witness(state.eventLTime - 1);
@@ -444,10 +447,11 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
       // knows the member but did not report it as alive, so it left or failed while this node was down.
       if (this.snapshot.forget(node)) this.write(ctx, { type: "notAlive", name: node });
     }
-    if (replay === false) this.events.ignoreBefore(state.eventLTime);
-    // Without a snapshot, a node cannot tell an event that it has missed from one that it delivered before a restart
-    // (gossip-G51).
-    if (this.config.snapshot || replay === true) this.events.repair(ctx, state);
+    if (replay === false || (isReturn && !this.config.snapshot)) this.events.ignoreBefore(state.eventLTime);
+    // A join without replay is about to say which events are from before this node's time. Until then, another
+    // push/pull could overtake it and deliver those. Newer events come again with a later push/pull (gossip-G51).
+    if (replay !== undefined || this.config.snapshot || !this.swim.isJoiningWithoutReplay)
+      this.events.repair(ctx, state);
   }
 
   // Internal queries: keyring operations, and name conflicts, which a majority of the members decides (gossip-G55).

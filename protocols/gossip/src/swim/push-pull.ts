@@ -45,6 +45,10 @@ export class Exchanges {
     return this.open.get(number);
   }
 
+  get hasJoinWithoutReplay(): boolean {
+    return this.open.values().some(({ replay }) => replay === false);
+  }
+
   /** Closes an exchange, and returns it if it was still open. */
   end(ctx: Ctx, number: number): Exchange | undefined {
     const exchange = this.open.get(number);

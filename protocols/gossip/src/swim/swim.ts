@@ -92,6 +92,11 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     return isPresent(known) ? "present" : "gone";
   }
 
+  /** Whether a join that skips past user events still waits for its reply. */
+  get isJoiningWithoutReplay(): boolean {
+    return this.exchanges.hasJoinWithoutReplay;
+  }
+
   onStart(ctx: Ctx): void {
     this.states.start(ctx);
     this.probing.start(ctx, this.config.probeIntervalMs);
