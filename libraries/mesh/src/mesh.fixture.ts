@@ -46,11 +46,14 @@ export async function member<Messages = Record<string, unknown>>(
 }
 
 /** Lets the network lose the messages that match, until the test ends. */
-export function dropMessages(t: TestContext, matches: (message: MeshMessage, from: string) => boolean): void {
+export function dropMessages(
+  t: TestContext,
+  matches: (message: MeshMessage, from: string, isUrgent: boolean) => boolean,
+): void {
   const send = Reflect.get(Transport.prototype, "send");
   t.mock.method(Transport.prototype, "send", function (this: Transport, ...args: Parameters<typeof send>) {
     // The cast is safe because this transport carries only the mesh's messages.
-    if (!matches(args[3] as MeshMessage, this.address)) send.apply(this, args);
+    if (!matches(args[3] as MeshMessage, this.address, args[4] === true)) send.apply(this, args);
   });
 }
 

@@ -77,6 +77,17 @@ test("only the member that takes the last copy of the data with it warns", async
   );
 });
 
+test("a member that was pruned says so in the log, unless it has a listener for that", async (t) => {
+  const logger = new Warnings();
+  const mesh = await member(t, "a", { logger });
+  await new Promise(setImmediate);
+  let heard = 0;
+  mesh.once("pruned", () => heard++);
+  for (let i = 0; i < 2; i++) mesh["onOutput"]({ type: "pruned" });
+  await logger.of("pruned");
+  assert.deepEqual([heard, logger.all.length], [1, 1]);
+});
+
 test("a member whose clock is far from the others' warns", async (t) => {
   const logger = new Warnings();
   const a = await member(t, "a");

@@ -70,7 +70,8 @@ export interface MeshEvents {
   missed: [count: number];
   /**
    * This member was absent for so long that the others dropped it. It continues as a new member with their data, and
-   * loses any writes that had not reached them. Its presence entries are restored automatically.
+   * loses any writes that had not reached them. Its presence entries are restored automatically. Without a
+   * listener, this is logged as a warning.
    */
   pruned: [];
   /**
@@ -91,10 +92,12 @@ const EVENTS: Readonly<Record<keyof MeshEvents, true>> = {
 };
 const JOIN_MS = 30_000;
 const REPLICATE_MS = 10_000;
-/** How long a closing member tries by default to hand over its last writes. */
-const HANDOVER_MS = 5000;
-/** The part of that time in which the member waits for a confirmation. */
-const HANDOVER_SHARE = 0.8;
+/** How long `close` may take by default. The published messages are kept no longer than that either. */
+const CLOSE_MS = 60_000;
+/** By default, a closing member gives up if those who should take its data over are silent for this long. */
+const SILENCE_MS = 4000;
+/** A closing member keeps this much of its time, but at most a fifth, for saying goodbye. */
+const GOODBYE_MS = 1000;
 
 /**
  * Replicated data without a leader or a server, in the processes of an application. Reads and writes are local and
@@ -373,16 +376,17 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
   /**
    * Waits until a member that stays has all of this member's data and messages. It then ends this member's presence,
    * leaves the mesh, and releases the port and the directory. Later writes throw, but the local data can still be read.
-   * @param options - If no member has taken the data over within `timeoutMs`, by default 5 s, a warning with the reason
-   *   `lastCopy` is logged. If no time is left to say goodbye, the others notice the member's absence as they do after
-   *   a crash.
+   * @param options - Without `timeoutMs`, it waits for up to a minute, but gives up if the members that should take the
+   *   data over are silent for 4 s. If none has taken it over, a warning with the reason `lastCopy` is logged, and the
+   *   members that lack messages emit `missed`. If no time is left to say goodbye, the others notice the member's
+   *   absence as they do after a crash.
    * @throws QuorateError `storage` if the data directory cannot be closed. An unreachable member is no error.
    * @example
    * process.on("SIGTERM", () => mesh.close());
    */
   async close(options: CloseOptions = {}): Promise<void> {
-    const timeoutMs = closeTimeout(options, HANDOVER_MS);
-    await (this.closing ??= this.handOver(timeoutMs));
+    const timeoutMs = closeTimeout(options, CLOSE_MS);
+    await (this.closing ??= this.handOver(timeoutMs, options.timeoutMs ?? SILENCE_MS));
   }
 
   /** Calls {@link close} at the end of an `await using` block. */
@@ -427,15 +431,18 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
     this.warn({ reason: "unreachable", message });
   }
 
-  private async handOver(timeoutMs: number): Promise<void> {
+  private async handOver(timeoutMs: number, silenceMs: number): Promise<void> {
     const { member } = this;
     const deadlineMs = performance.now() + timeoutMs;
     member.closed ??= new MeshError("closed", "this member has left the mesh");
     const hadOthers = member.node.members.size > 1;
     const response = member.request({ type: "handOver" });
     // Keep some of the time for saying goodbye, which spares the others a wait for their failure detectors.
-    const waitMs = timeoutMs * HANDOVER_SHARE;
-    const [hasEnded] = await Promise.all([atMost(waitMs, response), atMost(waitMs, Promise.all(this.requests))]);
+    const waitMs = timeoutMs - Math.min(GOODBYE_MS, timeoutMs / 5);
+    const [hasEnded] = await Promise.all([
+      member.awaitHandover(response, waitMs, silenceMs),
+      atMost(waitMs, Promise.all(this.requests)),
+    ]);
     const outcome = hasEnded ? (await response).type : "timeout";
     if (outcome === "timeout" && hadOthers) {
       const message =
@@ -445,7 +452,8 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
       const message = "no member stays to take over this member's data, so it is lost; to keep it, set dataDir";
       this.warn({ reason: "lastCopy", message });
     }
-    await atMost(Math.max(0, deadlineMs - performance.now()), member.request({ type: "leave" }));
+    const leftMs = Math.max(0, deadlineMs - performance.now());
+    await atMost(Math.min(leftMs, hasEnded ? silenceMs : GOODBYE_MS), member.request({ type: "leave" }));
     await member.stop().catch((error: unknown) => Promise.reject(publicError(error)));
   }
 
@@ -472,7 +480,7 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
     if (output.type === "pruned") {
       // A new member that has first taken a stale seed's state has nothing of its own to lose.
       const isNew = this.backlog !== undefined && !this.member.hasRecovered;
-      return isNew ? undefined : this.later(() => this.announce("pruned"));
+      return isNew ? undefined : this.later(() => this.reportPruned());
     }
     if (output.type !== "change") return this.later(() => this.announce(output.type, output.member));
     const [type, name] = [typeOf(output.collection)!, nameOf(output.collection)];
@@ -505,6 +513,13 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
   private reportMissed(count: number): void {
     if (this.announce("missed", count)) return;
     this.warn({ reason: "missed", message: `${count} published messages have not reached this member` });
+  }
+
+  private reportPruned(): void {
+    if (this.announce("pruned")) return;
+    const message =
+      "this member was absent for longer than pruneAfterMs, and has lost the writes that no other member had";
+    this.warn({ reason: "pruned", message });
   }
 
   /** @internal */

@@ -24,7 +24,8 @@ export interface MeshOptions extends CallOptions {
    */
   readonly seeds?: readonly string[] | undefined;
   /**
-   * A secret of at least 16 characters that all members share. Without it, the mesh is restricted to this machine.
+   * A secret of at least 16 characters that all members share. Without it, the mesh is restricted to this machine,
+   * and to programs whose main scripts are in the same package directory.
    *
    * To rotate the secret, pass a list. A member connects to others with the first secret, and accepts all of them. So
    * deploy `[old, next]`, then `[next, old]`, and then `next` alone.

@@ -14,6 +14,7 @@
  * ping would wait for all the data in front of it, also in the kernel's buffers, where we could not overtake it.
  */
 
+import { randomBytes } from "node:crypto";
 import { connect, createSecureContext, type TLSSocket } from "node:tls";
 
 import { type Codec, decode, demand, type NodeId, struct, text, uint, Writer } from "@quorate/kernel";
@@ -39,7 +40,7 @@ import {
 
 import type { Warning } from "./errors.ts";
 import { listedHost, primaryHost, provisionalHost } from "./own-address.ts";
-import type { Key } from "./secrets.ts";
+import type { Key, Keys } from "./secrets.ts";
 
 export interface TransportEvents {
   /**
@@ -120,6 +121,7 @@ export class Transport {
   private readonly receipts = new Map<NodeId, string>();
   /** The key with which this member connects to others. */
   private readonly key: Key;
+  private readonly application: string | undefined;
   private readonly turn: Turn;
   private readonly events: TransportEvents;
   private readonly port: Port;
@@ -129,21 +131,22 @@ export class Transport {
   private readonly urgentLinks = new Map<NodeId, Link>();
   private readonly warnings: PeerWarnings;
 
-  constructor(keys: readonly Key[], turn: Turn, events: TransportEvents) {
+  constructor({ accepted, application }: Keys, turn: Turn, events: TransportEvents) {
     // Bun 1.5 and Deno 2.9 ignore `pskCallback`, so every member would stay alone.
     if ("bun" in process.versions || "deno" in process.versions) {
       throw new TypeError("quorate/mesh needs Node: Bun and Deno have no TLS with pre-shared keys");
     }
-    this.key = keys[0]!;
+    this.key = accepted[0]!;
+    this.application = application;
     this.turn = turn;
     this.events = events;
     this.warnings = new PeerWarnings((address, reason) => this.warn(address, reason));
     this.port = new Port({
       tls: {
         ...TLS,
-        // An unknown identity gets our first key. The handshake then fails with an error that both sides recognize as
+        // An unknown identity gets a random key. The handshake then fails with an error that both sides recognize as
         // a wrong secret.
-        pskCallback: (_socket, identity) => (keys.find((key) => key.identity === identity) ?? this.key).psk,
+        pskCallback: (_socket, identity) => accepted.find((key) => key.identity === identity)?.psk ?? randomBytes(32),
       },
       warnings: this.warnings,
       onConnection: (incoming) => this.accept(incoming),
@@ -328,15 +331,17 @@ export class Transport {
   private warn(address: string, reason: string): void {
     // An early close deserves no warning, because health checks and stopping members do that all the time.
     if (reason.startsWith("it closed the connection")) return;
-    this.events.onWarning(
-      WRONG_KEY.test(reason)
-        ? {
-            reason: "wrongSecret",
-            address,
-            message: `${address} has a different secret: each member must accept the first secret of every other`,
-          }
-        : { reason: "unreachable", message: `a connection from ${address} failed: ${reason}` },
-    );
+    if (!WRONG_KEY.test(reason))
+      return this.events.onWarning({
+        reason: "unreachable",
+        message: `a connection from ${address} failed: ${reason}`,
+      });
+    const message =
+      this.application === undefined
+        ? `${address} has a different secret: each member must accept the first secret of every other`
+        : `${address} has a secret, or belongs to another application than this member (${this.application}). ` +
+          "If the two should share a mesh, give them the same secret. Otherwise give each application its own ports";
+    this.events.onWarning({ reason: "wrongSecret", address, message });
   }
 }
 

@@ -64,6 +64,11 @@ export class Handover {
     this.refused.add(recipient);
   }
 
+  /** Whether this member is leaving, and waits for the confirmation of the one at this address. */
+  waitsFor(address: NodeId): boolean {
+    return this.waiting.has(address);
+  }
+
   onUnreachable(address: NodeId): void {
     if (this.isLeaving) this.unreachable.add(address);
   }

@@ -80,7 +80,7 @@ export class MeshNode implements Process<MeshVocabulary> {
   private readonly journal: Journal;
   private readonly expiry: Expiry;
   readonly joining: Joining;
-  private readonly handover: Handover;
+  readonly handover: Handover;
   /** The actor name under which this node wrote before its restart, as recovered from the disk. */
   private previous: Actor | undefined = undefined;
   /** The time of day minus the driver's clock. */
@@ -166,6 +166,9 @@ export class MeshNode implements Process<MeshVocabulary> {
         this.confirmations.abandon(request.request);
         return ctx.replyEagerly(id, { type: "done" });
       case "handOver":
+        // The neighbours learn how many messages there are, so that they report any that never leave this member.
+        this.sendQueued(ctx);
+        this.messaging.gossip(ctx, this.membership.neighbours(ctx), this.members);
         return this.handover.start(id);
       case "leave":
         return this.onLeave(ctx, id);
@@ -252,10 +255,11 @@ export class MeshNode implements Process<MeshVocabulary> {
 
   /**
    * Lets the messages of SWIM overtake data (K22, mesh-R24). It detects failures by timeouts, so a queue
-   * of data in front of them would make a healthy member look dead.
+   * of data in front of them would make a healthy member look dead. The cursors overtake data too, because a member can
+   * report a gap only if it has heard of it, and a queue ends with its sender (mesh-R22).
    */
   urgent(message: MeshMessage): MeshMessage | undefined {
-    return message.type === "swim" ? message : undefined;
+    return message.type === "swim" || message.type === "cursors" ? message : undefined;
   }
 
   onUnreachable(ctx: Ctx, address: NodeId): void {

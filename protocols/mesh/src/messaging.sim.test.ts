@@ -5,6 +5,7 @@ import type { NodeId } from "@quorate/kernel";
 
 import { collectionOf } from "./change.ts";
 import { Deployment, started } from "./deployment.fixture.ts";
+import type { Ctx } from "./vocabulary.ts";
 
 const VISITS = collectionOf("counter", "visits");
 const PRICE = collectionOf("register", "price");
@@ -43,6 +44,24 @@ test("a member that was cut off for minutes reports what it has missed, and goes
   mesh.simulation.heal();
   mesh.simulation.runFor(50_000);
   assert.deepEqual(mesh.received.get("c"), ["1", "missed 2", "4"]);
+});
+
+test("if one member learns of a departed publisher's lost messages, the others are told too", () => {
+  const mesh = started("a", "b", "c");
+  mesh.simulation.partition(["a"]);
+  for (const text of ["1", "2"]) mesh.publish("a", text);
+  const cursors = mesh.at("a")["messaging"].cursors({ now: 0 } as Ctx, mesh.at("a").members);
+  mesh.kill("a");
+  mesh.simulation.heal();
+  // This is the publisher's last gossip, which has overtaken its messages and reaches only b.
+  const onMessage = mesh.at("b").onMessage.bind(mesh.at("b"));
+  mesh.at("b").onMessage = (ctx, from, message) => {
+    mesh.at("b").onMessage = onMessage;
+    onMessage(ctx, "a", { type: "cursors", cursors });
+    onMessage(ctx, from, message);
+  };
+  mesh.simulation.runFor(200_000);
+  assert.deepEqual([mesh.received.get("b"), mesh.received.get("c")], [["missed 2"], ["missed 2"]]);
 });
 
 // The simulated members have half of a real member's buffer, so 40,000 messages here stand for 80,000.

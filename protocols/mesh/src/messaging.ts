@@ -42,7 +42,7 @@ interface Stream {
   source: NodeId;
   /** Since when this member has been waiting for the message after `cursor`. */
   waitingSince: number;
-  /** When a new message last arrived. */
+  /** When a new message last arrived, or was skipped. The cursor is gossiped for a while after that. */
   arrivedAt: number;
   /** Whether this member has delivered any. If so, none of the following ones is from before its start. */
   hasDelivered: boolean;
@@ -341,6 +341,8 @@ export class Messaging {
 
   private miss(ctx: Ctx, publisher: Actor, stream: Stream, last: number): void {
     this.reportMissed(ctx, publisher, last - stream.cursor);
+    // If the publisher has gone, the others may learn of the gap only from this member's cursor.
+    stream.arrivedAt = ctx.now;
     stream.cursor = last;
     stream.waitingSince = ctx.now;
     this.deliver(ctx, publisher, stream);

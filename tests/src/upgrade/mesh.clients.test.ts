@@ -82,3 +82,13 @@ test("members of the last release and current ones share data and messages", asy
     return ["0 to 1", "1 to 0", "1 to 2", "2 to 1"].every((pair) => received.has(pair));
   });
 });
+
+test("members of the last release and current ones share a mesh without a secret", async (t) => {
+  const first = await join(t, LAST_RELEASE, { secret: undefined });
+  write(first, "first");
+  const second = await join(t, CURRENT, { secret: undefined, seeds: [first.address] });
+  write(second, "second");
+  const third = await join(t, LAST_RELEASE, { secret: undefined, seeds: [second.address] });
+  for (const mesh of [first, second, third])
+    await until("the member has all data", () => check(mesh, ["first", "second"]));
+});

@@ -19,6 +19,13 @@ async function twoServers(t: TestContext, timeoutMs = 60_000, options: Partial<S
   return { meshes, near, far };
 }
 
+test("a server that asks for connection state recovery is refused, because its clients would miss events", async (t) => {
+  const adapter = createAdapter(await member(t, "a"));
+  const refusal = { name: "TypeError", message: /Remove the connectionStateRecovery option/ };
+  assert.throws(() => new Server({ adapter, connectionStateRecovery: {} }), refusal);
+  assert.throws(() => new Server({ connectionStateRecovery: {} }).adapter(adapter), refusal);
+});
+
 class Id {
   readonly #text = "id-7";
   toJSON(): string {

@@ -68,7 +68,8 @@ const MemoryAdapter = new Server().adapter() as new (namespace: Namespace) => Ad
  *
  * Close Socket.IO before the mesh. If an instance does not answer in time, `fetchSockets` and `serverSideEmitWithAck`
  * reject with a QuorateError `unavailable`.
- * @throws TypeError or RangeError for an invalid option, or if the installed `socket.io` is too old.
+ * @throws TypeError or RangeError for an invalid option, or if the installed `socket.io` is too old. The server
+ *   throws a TypeError if it has the `connectionStateRecovery` option, which this adapter does not support.
  * @example
  * const mesh = await Mesh.join({ name: "web-1", seeds: ["web.internal"], secret });
  * const io = new Server(httpServer, { adapter: createAdapter(mesh) });
@@ -86,6 +87,12 @@ export function createAdapter(mesh: Mesh, options: MeshAdapterOptions = {}): Ser
   const channels = new WeakMap<Server, Channel<Message>>();
   // Socket.IO calls this with `new` for each namespace, so it cannot be an arrow function.
   return function (namespace: Namespace) {
+    if (namespace.server._opts.connectionStateRecovery) {
+      throw new TypeError(
+        "this adapter cannot recover a client's state, so a client would miss the events that are sent while it reconnects. " +
+          "Remove the connectionStateRecovery option, and let clients reload their data when they connect",
+      );
+    }
     const channel = channels.getOrInsertComputed(namespace.server, () => new Channel(mesh, key));
     return new MeshAdapter(namespace, channel, timeoutMs);
   };
