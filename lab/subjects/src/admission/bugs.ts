@@ -53,6 +53,11 @@ class JoinsAnyCluster extends Admission {
   protected override hasSameAddresses(): boolean {
     return true;
   }
+
+  protected override mismatchWith(report: Report): ReturnType<Admission["mismatchWith"]> {
+    const mismatch = super.mismatchWith(report);
+    return mismatch === "otherMembers" ? undefined : mismatch;
+  }
 }
 
 /** Planted bug: an empty disk goes on under the id that the log has for its member. */

@@ -101,6 +101,7 @@ export class Host {
       address: contacts.find((contact) => contact.name === name)!.address,
       founders: volume.restored?.founders ?? (volume.isJoiner ? [] : founders),
       founding: volume.restored ? "majority" : founding,
+      trustsAnyFounders: founding === "majority",
       foundsAlone: founding === "all" && founders.length === 1,
       mayRejoin: true,
       origin: volume.restored?.origin ?? NO_ORIGIN,

@@ -38,6 +38,31 @@ for (const protocol of ["raft", "paxos", "zab"] as const) {
   });
 }
 
+test("a new cluster on one machine of a running one is founded, and gets none of that one's data", async (t) => {
+  for (const names of [
+    ["a", "b", "c"],
+    ["a", "x", "y"],
+  ]) {
+    const [old, fresh] = [new Members(t, "abcd"), new Members(t, "bcxy")];
+    await old.openAll();
+    await old.replica("b").execute("old");
+    await old.replica("a").close();
+    const members = Object.fromEntries(names.map((name) => [name, (name === "a" ? old : fresh).addressOf(name)]));
+    const warnings: string[] = [];
+    const note = (...parts: unknown[]): void => void warnings.push(JSON.stringify(parts));
+    const reused = await fresh.open("a", { members, logger: { debug() {}, info() {}, warn: note, error: note } });
+    assert.match(
+      await until(() => warnings.find((text) => /founds no cluster|does not join/.test(text))),
+      /has other members/,
+    );
+    for (const name of names.slice(1)) await fresh.open(name, { members });
+    await reused.execute("new");
+    await old.replica("b").execute("still old");
+    assert.deepEqual([await fresh.lines("a"), await old.lines("c")], [["new"], ["old", "still old"]]);
+    assert.deepEqual([...fresh.failures, ...old.failures], []);
+  }
+});
+
 test("a member with another secret is not let in", async (t) => {
   const members = new Members(t, "ab", { secret: "a long and random secret" });
   await members.open("a");

@@ -485,7 +485,7 @@ test("a cluster without groups takes its members from the settings, and each has
   );
 });
 
-test("a second cluster stops whatever its founders are, unless it has a token of its own", () => {
+test("a second cluster whose founders the first has had stops, unless it has a token of its own", () => {
   for (const [clusterToken, stopReason] of [
     ["", "secondCluster"],
     ["new", undefined],
@@ -496,18 +496,6 @@ test("a second cluster stops whatever its founders are, unless it has a token of
     });
     node.hear(reportOf("n3"));
     assert.equal(node.status.stopReason?.type, stopReason);
-  }
-});
-
-test("a wiped machine joins its former cluster whatever founders it lists, unless it has another token", () => {
-  for (const [clusterToken, id] of [
-    ["", clusterAt(1).id],
-    ["new", ""],
-  ] as const) {
-    const founders = ["n1", "n4", "n5"];
-    const node = new TestNode(undefined, { clusterToken, founders, contacts: contactsOf(founders) });
-    node.hear(reportOf("n2"));
-    assert.equal(idIn(node.status), id);
   }
 });
 

@@ -20,7 +20,7 @@ import { members } from "../membership/quorum.ts";
 import { givenName, includesMember, nameOf, nextId, TAG_VALUES } from "./disk-ids.ts";
 import { restarted } from "./disk-progress.ts";
 import { emptyState } from "./empty-disk.ts";
-import { identityOf, fitsInitialState, hasDisk, isSecond, mergedView, originMismatch, outranks } from "./founding.ts";
+import { identityOf, hasDisk, isSecond, mergedView, originMismatch, outranks } from "./founding.ts";
 import { type Ctx, LINGER_MS, type Peer, randomId } from "./peer.ts";
 import { type ReportBody, Peers } from "./peers.ts";
 import { type DiskReport, endOf, resumed, type ResumePlan, resumePlanOf } from "./resumption.ts";
@@ -42,6 +42,7 @@ import { isOutdated, withPosition, withStart } from "./last-seen.ts";
 import { groupsToRun, isFirstDisk, waitOf } from "./status.ts";
 import { predecessorsOf } from "./successors.ts";
 import { ELECTION_SAVE_MS, GRACE_MS, LEADERLESS_TICKS, RETRY_MS, SAVE_TICKS, ALONE_MS, TICK_MS } from "./timing.ts";
+import { foundersMismatch, isUnrelated, mayJoin } from "./unrelated.ts";
 import type {
   AdmissionConfig,
   AdmissionMessage,
@@ -175,13 +176,8 @@ export class Admission implements Process<AdmissionVocabulary> {
     const isAnswer = report.answers !== "";
     const isMisdirected = report.to !== ctx.self || report.clusterToken !== this.config.clusterToken;
     if (isMisdirected && !isAnswer) {
-      const answer = {
-        name: ctx.self,
-        echo: report.challenge,
-        answers: report.run,
-        replaces: predecessorsOf(this.state),
-      };
-      ctx.sendEagerly(from, { type: "wrongNode", ...answer });
+      const answer = { name: ctx.self, echo: report.challenge, answers: report.run };
+      ctx.sendEagerly(from, { type: "wrongNode", ...answer, replaces: predecessorsOf(this.state) });
     }
     if (report.clusterToken !== this.config.clusterToken || givenName(report.to) !== givenName(ctx.self)) return;
     const peer = this.peers.get(from) ?? this.peers.addNonMember(ctx, from);
@@ -328,8 +324,8 @@ export class Admission implements Process<AdmissionVocabulary> {
       if (!idsIn(configurationsOf(report), report.name).includes(report.diskId)) return false;
       const removed = this.configurations.flatMap((each) => each.removed);
       const yields = !includesMember(removed, report.name) && isSecond(own, cluster, hasServed);
-      if (this.state.isAdmitted) return yields;
-      return fitsInitialState(this.config, cluster) && (yields || outranks(cluster, own));
+      if (this.state.isAdmitted) return yields && !isUnrelated(this.config, this.state.name, own.founders, report);
+      return mayJoin(this.config, this.state.name, cluster, report) && (yields || outranks(cluster, own));
     });
     if (other === undefined || this.state.quarantine !== undefined) return;
     // A disk that no group has admitted holds nothing. It has merely heard from the wrong cluster first.
@@ -604,7 +600,7 @@ export class Admission implements Process<AdmissionVocabulary> {
     }
     if (cluster !== undefined || this.config.founding === "none") return undefined;
     if (!this.hasSameAddresses(report)) return "otherAddresses";
-    return originMismatch(this.config, this.state, report);
+    return originMismatch(this.config, this.state, report) ?? foundersMismatch(this.config, this.state.name, report);
   }
 
   /**

@@ -53,6 +53,11 @@ export interface AdmissionConfig {
   /** The members with which an empty disk would found a cluster, sorted. Without this node, it can only join. */
   readonly founders: readonly NodeId[];
   readonly founding: FoundingRule;
+  /**
+   * Whether the node takes a cluster that lists it for its own, whatever founders its settings name (admission-A2). The
+   * members of etcd and ZooKeeper do, because each may have its own list, and may keep it for good.
+   */
+  readonly trustsAnyFounders?: boolean | undefined;
   /** Whether the node would found a cluster all by itself if it started with these settings and an empty disk. */
   readonly foundsAlone: boolean;
   /** Whether an empty disk may take the place of a lost one. */
@@ -267,6 +272,8 @@ export type Mismatch =
   | "otherFounders"
   /** It lists all members at other addresses, so it probably belongs to another cluster with the same names. */
   | "otherAddresses"
+  /** This disk is empty, and its founders are not members of that node's cluster, by their names or their addresses. */
+  | "otherMembers"
   /**
    * Its disk takes no part: it is an older copy, is quarantined, or has been replaced, alone or with its whole cluster.
    */

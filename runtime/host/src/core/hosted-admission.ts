@@ -320,6 +320,8 @@ function mismatchText(mismatch: Mismatch, peer: NodeId): string {
       return `${peer} would found a cluster with other members or settings: all founders need the same list. In a program that uses \`restoreFrom\`, they also need the same \`protocol\` and \`machine.version\``;
     case "otherAddresses":
       return `${peer} lists all members at other addresses, so it seems to belong to another cluster: give all members the same list`;
+    case "otherMembers":
+      return `the cluster of ${peer} has other members than this node's settings list, so this node does not join it. If this node is a member that has lost its disk, list that cluster's present members and addresses in its settings. If it is to found a new cluster, nothing is wrong`;
     case "formerAddress":
       return `a new disk of ${peer} runs at an address that the member no longer has: stop that node, or move the member there with quorate members update`;
     case "outdatedDisk":

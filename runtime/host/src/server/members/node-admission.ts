@@ -237,6 +237,7 @@ export class NodeAdmission {
       founders: this.damage !== undefined || this.hasFormerLog || isMarkedJoiner(dataDir) ? [] : founders,
       // A restore is itself the operator's act of founding, and should not have to wait for a member that is down.
       founding: founding === "init" && storedGroups.length > 0 ? "majority" : founding,
+      trustsAnyFounders: founding === "majority",
       foundsAlone: options.foundsAlone ?? (founding === "all" && founders.join() === name),
       mayRejoin: this.mayRejoin,
       // A damaged disk runs no group, so its initial state does not matter.
