@@ -35,7 +35,7 @@ declare -A recipes=(
   [helm]="from_conda kubernetes-helm=4"
   [hocuspocus]="from_project hocuspocus $(git hash-object tests/hocuspocus/package.json)"
   [hocuspocus-redis]="from_npm @hocuspocus/server@4.11.0 @hocuspocus/extension-database@4.11.0 @hocuspocus/extension-redis@4.7.0 pg@8.23.1 yjs@13.6.33" # For bench/.
-  [job-queues]="from_project job-queues $(git hash-object tests/job-queues/package.json)" # For simulate.
+  [job-queues]="from_project job-queues $(git hash-object tests/job-queues/package.json)" # For simulate and bench/.
   [kubernetes]="from_conda kubernetes-server=1.34 kubernetes-client=1.34"
   [kubernetes-tests]="kubernetes_tests_from_source sid $(git hash-object tests/kubernetes/start_program.go)"
   [libraries]="from_project libraries $(git hash-object tests/libraries/package.json)" # Popular packages, which simulate must tolerate.
@@ -49,7 +49,7 @@ declare -A recipes=(
   [mysql-oldest]="from_conda mysql-server=8.0.19"
   [nestjs]="from_project ../examples/nestjs $(git hash-object examples/nestjs/package.json)"
   [nextjs]="from_npm next@16.5.3 react@19.3.1 react-dom@19.3.1 typescript@7"
-  [opentelemetry]="from_npm @opentelemetry/sdk-trace-node@2.12.2"
+  [opentelemetry]="from_npm @opentelemetry/sdk-metrics@2.12.2 @opentelemetry/sdk-trace-node@2.12.2"
   [orms]="orms_from_project $(git hash-object tests/orms/{package.json,schema.prisma} | xargs)"
   [package-managers]="from_npm @yarnpkg/cli-dist@4.19.0 pnpm@12.32.0"
   [postgres-14]="from_conda postgresql=14" # The oldest release that the client supports.

@@ -82,6 +82,11 @@ interface Row<T> {
 }
 
 const row = <T>(given: Row<T>): Row<unknown> => given as Row<unknown>;
+let lastTurn: Promise<unknown> = Promise.resolve();
+/** Makes a call after the earlier ones, because a file's handle refuses a second call for its lock. */
+function inTurn(call: () => Promise<unknown>): Promise<unknown> {
+  return (lastTurn = lastTurn.then(call, call));
+}
 const client = () => kept(OPENERS.connect({}));
 const cell = () => kept(OPENERS["Chubby.constructor"]({}));
 
@@ -100,6 +105,8 @@ const OBJECTS: Readonly<Record<string, Row<unknown>>> = {
       lease: (q, options) => q.lease(options),
       lock: (q, options) => q.lock("a", work, options),
       tryLock: (q, options) => q.tryLock("a", work, options),
+      acquire: (q, options) => q.acquire("a", options),
+      retireJob: (q, options) => q.retireJob("a", options),
       semaphore: (q, options) => q.semaphore("a", 2, work, options),
       lead: (q, options) => q.lead("a", work, options),
       register: (q, options) => q.register("a", "here", options),
@@ -117,6 +124,20 @@ const OBJECTS: Readonly<Record<string, Row<unknown>>> = {
       put: (lock, options) => lock.put("a", "1", options),
       delete: (lock, options) => lock.delete("a", options),
       txn: (lock, options) => lock.txn((tx) => tx.get("a"), options),
+    },
+    hasNoClose: true,
+  }),
+  LockHandle: row({ open: () => client().acquire("c") }),
+  Schedules: row({
+    open: () => client().schedules("a"),
+    calls: {
+      set: (group, options) => group.set("a", 1000, options),
+      pause: (group, options) => group.pause("a", options),
+      resume: (group, options) => group.resume("a", options),
+      trigger: (group, options) => group.trigger("a", options),
+      delete: (group, options) => group.delete("a", options),
+      get: (group, options) => group.get("a", options),
+      list: (group, options) => group.list(options),
     },
     hasNoClose: true,
   }),
@@ -153,8 +174,8 @@ const OBJECTS: Readonly<Record<string, Row<unknown>>> = {
       write: (file, options) => file.write("1", options),
       setAcl: (file, options) => file.setAcl({ read: "", write: "", change: "" }, options),
       delete: (file, options) => file.delete(options),
-      acquire: (file, options) => file.acquire(options),
-      tryAcquire: (file, options) => file.tryAcquire(options),
+      acquire: (file, options) => inTurn(() => file.acquire(options)),
+      tryAcquire: (file, options) => inTurn(() => file.tryAcquire(options)),
       release: (file, options) => file.release(options),
       setSequencer: (file, options) => file.setSequencer("x", options),
     },
@@ -287,6 +308,9 @@ const CALLBACKS: Readonly<Record<string, (probes: Probes) => Promise<unknown>>> 
     const q = kept(OPENERS.connect({ logger: log }));
     q.onState(listener("onState"));
     void q.every("job", 3_600_000, listener("every"));
+    void q.share("share", ["a"], listener("share"));
+    void q.schedules("group").run(listener("a stored schedule"));
+    await q.schedules("group").set("a", 100);
     await Promise.all([q.live("live/", listener("live")), q.discover("web", listener("discover"))]);
     await Promise.all([q.put("live/a", "1"), q.register("web", "here"), q.txn(awaited("txn"))]);
     await Promise.all([q.lock("e", awaited("lock")), q.lead("f", awaited("lead"))]);

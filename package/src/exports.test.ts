@@ -24,8 +24,10 @@ const WITHOUT_OPTIONS = [
   // These obey the options of the transaction around them.
   "Transaction.get",
   "HttpWork.add",
-  // This runs until its signal aborts, so it has no timeout.
+  // These run until their signal aborts, so they have no timeout.
   "Quorate.every",
+  "Quorate.share",
+  "Schedules.run",
   // This returns the hooks themselves, without waiting.
   "postgresHooks",
   // These wait in virtual time, which the run's time limit bounds.

@@ -30,20 +30,25 @@ export interface Condition {
 
 /**
  * Changes that are applied atomically. A deletion by prefix must be the only change and have no conditions, and it
- * leaves the locks alone.
+ * leaves the client's own keys alone (own-keys.ts).
  */
 export interface Commit {
   readonly changes: readonly KeyChange[];
   readonly conditions?: readonly Condition[];
-  /** A lock that must still be held when the changes are applied. */
-  readonly place?: Place | undefined;
+  /** The locks that must still be held when the changes are applied. */
+  readonly places?: readonly Place[] | undefined;
+  /**
+   * Whether a condition may miss that its key is deleted and created again during the commit. On ZooKeeper, commits in
+   * one directory then do not get in each other's way.
+   */
+  readonly ignoresRecreation?: boolean;
 }
 
 export type Committed =
   /** The changes were applied. `deleted` is the number of keys that were deleted. */
   | { readonly type: "committed"; readonly revision: number; readonly deleted: number }
   | { readonly type: "conflict" }
-  /** The lock is no longer held. */
+  /** One of the locks is no longer held. */
   | { readonly type: "lost" };
 
 /** A change of a key. */

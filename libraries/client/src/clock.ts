@@ -36,7 +36,7 @@ export const REAL_CLOCK: Clock = {
   now: () => Date.now(),
   timers: undefined,
   maxPauseMs: 1000,
-  spreadMs: 100,
+  spreadMs: 200,
   queueAfterMs: 2000,
 };
 

@@ -8,9 +8,9 @@ import { promisify } from "node:util";
 import { until } from "@quorate/testkit/wait";
 
 import { connect, type Lock, QuorateError } from "./index.ts";
+import { JobKeys } from "./jobs/job-keys.ts";
 import { RecordingLogger } from "./suites/logger.fixture.ts";
 import { startNode, startZooKeeperNode } from "./suites/servers.fixture.ts";
-import { Writes } from "./writes.ts";
 
 /** The first period of this schedule lasts for thousands of years, so a job runs once. */
 const ONCE_MS = 2 ** 48;
@@ -92,7 +92,7 @@ test("a client that closes while it holds a job's lock, but before it has claime
   // The holder warns of the interrupted run just before it would repeat it.
   const logger = { ...console, debug() {}, info() {}, warn: (): void => void q.close({ timeoutMs: 60_000 }) };
   const q = connect("memory://closing-before-claim", { logger });
-  await q.put("job.schedule/last-run", '{ "due": 0, "missed": 0, "state": "claimed" }');
+  await q.put("__quorate/jobs/v1/runs/job", '{ "due": 0, "missed": 0, "state": "claimed" }');
   let runs = 0;
   await q.every("job", ONCE_MS, () => runs++, { repeatInterrupted: true });
   assert.equal(runs, 0);
@@ -104,7 +104,7 @@ test("the outcome of a run that finishes during close is recorded after an outag
   await q!.every("job", ONCE_MS, () => {
     void q!.close({ timeoutMs: 60_000 });
     const outage = () => Promise.reject(new QuorateError("unavailable", "no answer"));
-    t.mock.method(Writes.prototype, "transact", outage, { times: 1 });
+    t.mock.method(JobKeys.prototype, "save", outage, { times: 1 });
   });
   assert.equal((await other!.jobs("job"))[0]?.lastRun?.outcome, "succeeded");
 });

@@ -18,7 +18,7 @@ test("a candidate at an address where nothing listens can report why it waits", 
       const first = await until(() => states[0]);
       assert.ok(first.type === "disconnected");
       assert.match(first.error.message, /127\.0\.0\.1:1/);
-      assert.match(logger.lines.join(), /^warn: the election job cannot reach the server.*127\.0\.0\.1:1/);
+      assert.match(logger.lines.join(), /^warn: the client cannot reach the server.*127\.0\.0\.1:1/);
       const late: string[] = [];
       q.onState(({ type }) => late.push(type));
       await until(() => late.length > 0);

@@ -7,6 +7,7 @@ import { testQueues } from "./suites/queues.fixture.ts";
 import { testRecipeFaults } from "./suites/recipe-faults.fixture.ts";
 import { testRecipes } from "./suites/recipes.fixture.ts";
 import { startEtcd, startEtcdCluster } from "./suites/servers.fixture.ts";
+import { testSharing } from "./suites/sharing.fixture.ts";
 import { testWatches } from "./suites/watches.fixture.ts";
 
 testKeys("etcd", startEtcd);
@@ -14,5 +15,6 @@ testWatches("etcd", startEtcd);
 testLocks("etcd", startEtcd);
 testFaults("etcd", startEtcdCluster);
 testRecipes("etcd", startEtcd);
+testSharing("etcd", startEtcd);
 testQueues("etcd", startEtcd);
 testRecipeFaults("etcd", startEtcdCluster);

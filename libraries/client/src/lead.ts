@@ -6,7 +6,7 @@ import { NoCluster } from "./addresses.ts";
 import { Holder, type Locking, type Lock } from "./lock.ts";
 import type { LockRequest } from "./backend.ts";
 import { type Settled, settled } from "./settled.ts";
-import { isAbortOf, OutageLog } from "./outage-log.ts";
+import { isAbortOf, type OutageLog } from "./outage-log.ts";
 
 /** What a leader does. It also gets its holder, which can tell whether the lock is certainly still held. */
 type Work<T> = (leader: Lock, holder: Holder) => T | Promise<T>;
@@ -21,23 +21,28 @@ export const REFUSED_MS = 1000;
  * Runs `work` each time this client is elected, until one run finishes without losing the leadership. Resolves to that
  * run's result, or throws its error. If the caller's signal or `close` ends the campaign without a result, it resolves
  * to undefined.
+ * @param refusals - Is told if the servers refuse the campaign.
  */
-export async function lead<T>(locking: Locking, request: LockRequest, work: Work<T>): Promise<T | undefined> {
+export async function lead<T>(
+  locking: Locking,
+  request: LockRequest,
+  work: Work<T>,
+  refusals: OutageLog,
+): Promise<T | undefined> {
   try {
-    return await campaign(locking, request, work);
+    return await campaign(locking, request, work, refusals);
   } catch (err) {
     const { signal } = locking.wait;
     if (!hasCode(signal.reason, "closed", "cancelled")) throw err;
     // Applications do not await an election, so a rejection would crash their shutdown. That goes for any error of the
     // work, because each library reports an abort in its own way.
     if (!isAbortOf(signal, err))
-      locking.logger.warn({ err }, `the leader of ${request.name} has thrown an error while it stepped down`);
+      locking.logger.warn({ err }, `the work under ${request.name} has thrown an error after its signal aborted`);
     return undefined;
   }
 }
 
-async function campaign<T>(locking: Locking, request: LockRequest, work: Work<T>): Promise<T> {
-  const refusals = new OutageLog(locking.logger, `the election ${request.name}`);
+async function campaign<T>(locking: Locking, request: LockRequest, work: Work<T>, refusals: OutageLog): Promise<T> {
   const leading: Work<T> = (leader, holder) => {
     refusals.succeeded();
     return work(leader, holder);
@@ -78,7 +83,7 @@ async function elected<T>(locking: Locking, request: LockRequest, work: Work<T>)
     // leadership we campaign again, so only the log can report what the work has thrown.
     if (!hasCode(error, "lost", "unavailable") || error instanceof NoCluster) throw error;
     if (err !== undefined && !hasCode(err, "lost")) {
-      logger.warn({ err }, `the leader of ${request.name} has thrown an error, and has lost its leadership`);
+      logger.warn({ err }, `the work under ${request.name} has thrown an error, and has lost its lock`);
     }
     return undefined;
   }

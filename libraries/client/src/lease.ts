@@ -5,7 +5,7 @@ import type { OptionNames } from "@quorate/kernel";
 
 import { closable } from "./closable.ts";
 import { checkKey } from "./keys.ts";
-import { checkDataKey } from "./lock-keys.ts";
+import { checkDataKey } from "./own-keys.ts";
 import type { Session } from "./backend.ts";
 import { withLimit } from "./signals.ts";
 import type { Spans } from "./spans.ts";

@@ -6,7 +6,8 @@ import type { Log } from "@quorate/net/log";
 import type { Entry } from "./keys.ts";
 import type { Backend, Batch, State } from "./backend.ts";
 import { anyOf } from "./signals.ts";
-import { OutageLog } from "./outage-log.ts";
+import type { OutageLog } from "./outage-log.ts";
+import { visible } from "./own-keys.ts";
 
 /**
  * The parts of a client that live maps depend on.
@@ -15,6 +16,7 @@ import { OutageLog } from "./outage-log.ts";
 export interface LiveMapContext {
   readonly backend: Backend;
   readonly logger: Log;
+  readonly outageLog: OutageLog;
   readonly closing: AbortSignal;
 }
 
@@ -53,7 +55,7 @@ export class LiveMap implements ReadonlyMap<string, string> {
    */
   static async open(client: LiveMapContext, prefix: string, onChange: OnChange, limit?: Limit): Promise<LiveMap> {
     const live = new LiveMap(prefix, onChange, client);
-    const outageLog = new OutageLog(client.logger, `the live map of "${prefix}"`);
+    const outageLog = client.outageLog.of(`the live map of "${prefix}"`);
     const updates = client.backend.follow(prefix, { signal: live.signal, limit, outageLog });
     limit?.signal.addEventListener("abort", () => live.stopping.abort());
     const { value: first } = await updates.next().catch((error: unknown): never => {
@@ -129,11 +131,12 @@ export class LiveMap implements ReadonlyMap<string, string> {
   }
 
   private named(entries: readonly Entry[]): ReadonlyMap<string, string> {
-    return new Map(entries.map(({ key, value }) => [this.nameOf(key), value]));
+    return new Map(visible({ prefix: this.prefix }, entries).map(({ key, value }) => [this.nameOf(key), value]));
   }
 
   private apply({ changes }: Batch): void {
-    for (const transaction of Map.groupBy(changes, ({ revision }) => revision).values())
+    const shown = visible({ prefix: this.prefix }, changes);
+    for (const transaction of Map.groupBy(shown, ({ revision }) => revision).values())
       this.update(transaction.map(({ key, value }) => [this.nameOf(key), value]));
   }
 

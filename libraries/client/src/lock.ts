@@ -5,15 +5,17 @@
 
 import { hostname } from "node:os";
 
-import { atMost, CALL_OPTIONS, type CallOptions, LEAVE_MS, type Limit, QuorateError } from "@quorate/calls";
+import { atMost, CALL_OPTIONS, type CallOptions, LEAVE_MS, type Limit, measure, QuorateError } from "@quorate/calls";
 import { checkFlag, checkText, checkWholeNumber, type OptionNames } from "@quorate/kernel";
 import type { Log } from "@quorate/net/log";
 
 import type { Clock } from "./clock.ts";
 import type { Joins } from "./joins.ts";
-import { type Keys } from "./keys.ts";
+import { checkKey, type Keys } from "./keys.ts";
+import { LOCK_WAIT, LOCKS_LOST } from "./metrics.ts";
+import type { OutageLog } from "./outage-log.ts";
 import type { Place } from "./queue.ts";
-import type { Backend, LockRequest } from "./backend.ts";
+import type { Backend, Commit, Committed, LockRequest } from "./backend.ts";
 import { keepProcessRunning, LazyAbort, orAborted } from "./signals.ts";
 import { lostLock, ttlSecondsOf } from "./validity.ts";
 import { type Transaction, Writes } from "./writes.ts";
@@ -92,16 +94,30 @@ export interface Lock {
   readonly txn: <T>(work: (transaction: Transaction) => T | Promise<T>, options?: CallOptions) => Promise<T>;
 }
 
+/**
+ * Several locks while they are held together. The signal aborts if any of them is lost, and the writes succeed only
+ * while all are held.
+ */
+export interface Locks extends Omit<Lock, "name" | "token"> {
+  /** Each lock's fencing token, by its name. */
+  readonly tokens: ReadonlyMap<string, number>;
+}
+
 /** The result of `tryLock`. If the lock was acquired, `value` is what the work returned. */
 export type Tried<T> = { readonly isAcquired: true; readonly value: T } | { readonly isAcquired: false };
 
 export type Work<T> = (lock: Lock) => T | Promise<T>;
 
-/** The parts of a client that one call of `lock`, `semaphore`, `lead` or `every` depends on. */
+/** The call that takes a lock. */
+export type LockUse = "lock" | "tryLock" | "acquire" | "semaphore" | "lead" | "share" | "job";
+
+/** The parts of a client that one call that takes locks depends on. */
 export interface Locking {
+  readonly use: LockUse;
   readonly backend: Backend;
   readonly joins: Joins;
   readonly logger: Log;
+  readonly outageLog: OutageLog;
   readonly clock: Clock;
   /** Ends the wait for the lock, because of the call's signal or timeout, or because the client is closing. */
   readonly wait: Limit;
@@ -120,6 +136,23 @@ export type ExclusiveOptions = Omit<LockOptions, "shared">;
 export const EXCLUSIVE_OPTIONS: OptionNames<ExclusiveOptions> = { ...HOLDER_OPTIONS, ...CALL_OPTIONS };
 
 const MAX_DELAY_MS = 60_000;
+
+/** A write under several locks needs one of etcd's 128 comparisons for each. */
+const MAX_NAMES = 64;
+
+/**
+ * Checks the names of a call that takes one lock or several, and returns them in the order in which to take them.
+ * @throws TypeError or RangeError for a wrong name, or a wrong number of names.
+ */
+export function sortedNames(names: string | readonly string[]): readonly string[] {
+  const list: readonly string[] = Array.isArray(names) ? names : [names];
+  for (const name of list) checkKey(name);
+  if (typeof names === "string") return list;
+  // Half of a surrogate pair is stored as the replacement character, so two such names can be one lock.
+  const sorted = [...new Set(list.map((name) => name.toWellFormed()))].toSorted();
+  checkWholeNumber("the number of locks", sorted.length, 1, MAX_NAMES);
+  return sorted;
+}
 
 /** Names this process for people who want to know who holds a lock. */
 export function processName(): string {
@@ -140,39 +173,61 @@ export function lockRequest(name: string, options: LockOptions, defaultValue: st
   return { name, value, permits: 1, isShared, ifFree: false, ttlSeconds, lockDelayMs };
 }
 
-/** A place in a lock's queue whose turn has come. The caller must {@link run} it, which also releases it. */
+/**
+ * The places whose turn has come, for one lock or several. The caller must {@link run} it, which also releases them.
+ */
 export class Holder {
   private readonly locking: Locking;
   private readonly request: LockRequest;
-  private readonly place: Place;
+  private readonly names: readonly string[];
+  /** The place for each of the names. */
+  private readonly places: readonly Place[];
   private released: Promise<boolean> | undefined;
 
   /**
    * Waits for the lock. Resolves to undefined if the request has `ifFree` and the lock is busy. The call joins the
    * queue again if the server has forgotten its place. A call with a timeout does so after any loss of its place, until
    * that time has passed.
+   * @param names - The locks to take in place of the request's, one after the other. They must be sorted, so that two
+   *   calls cannot wait for each other.
    * @throws QuorateError `lost` if the place is lost, `unavailable` or `refused` if there is none, or the error of
    *   `locking.wait`.
    */
-  static async acquire(locking: Locking, request: LockRequest): Promise<Holder | undefined> {
-    const { wait } = locking;
-    const running = keepProcessRunning();
+  static async acquire(
+    locking: Locking,
+    request: LockRequest,
+    names: readonly string[] = [request.name],
+  ): Promise<Holder | undefined> {
+    const { wait, use } = locking;
+    const [running, beganMs] = [keepProcessRunning(), performance.now()];
+    const places: Place[] = [];
     try {
-      for (;;) {
-        const place = await awaitTurn(locking, request);
-        if (typeof place !== "string") return place && new Holder(locking, request, place);
+      while (places.length < names.length) {
+        const name = names[places.length]!;
         wait.isBusy = false;
-        if (place === "lost" && wait.timeoutMs === undefined) throw lostLock(request.name);
+        const place = await awaitTurn(locking, name === request.name ? request : { ...request, name });
+        if (place === undefined) return undefined;
+        if (typeof place !== "string") places.push(place);
+        else if (place === "lost" && wait.timeoutMs === undefined) throw lostLock(name);
       }
+      return new Holder(locking, request, names, places);
     } finally {
       clearInterval(running);
+      const isAcquired = places.length === names.length;
+      // A candidate waits for as long as its leader lives, which says nothing about contention.
+      if (use !== "lead") {
+        const attributes = { "quorate.operation": use, "quorate.lock.acquired": isAcquired };
+        measure(LOCK_WAIT, (performance.now() - beganMs) / 1000, attributes);
+      }
+      if (!isAcquired && places.length > 0) await atMost(LEAVE_MS, releaseAll(places));
     }
   }
 
-  private constructor(locking: Locking, request: LockRequest, place: Place) {
+  private constructor(locking: Locking, request: LockRequest, names: readonly string[], places: readonly Place[]) {
     this.locking = locking;
     this.request = request;
-    this.place = place;
+    this.names = names;
+    this.places = places;
   }
 
   /**
@@ -180,7 +235,12 @@ export class Holder {
    * was paused.
    */
   isHeld(): boolean {
-    return this.place.state === "held" && !this.locking.isDisconnected();
+    return this.places.every(({ state }) => state === "held") && !this.locking.isDisconnected();
+  }
+
+  /** Commits a change on the condition that the lock is still held. */
+  commit(commit: Commit): Promise<Committed> {
+    return this.writes().fenced(commit, undefined);
   }
 
   /**
@@ -198,21 +258,30 @@ export class Holder {
     };
     const onStop = (): void => abort(() => stop.reason);
     let delay: NodeJS.Timeout | undefined;
-    stop.addEventListener("abort", onStop);
-    this.place.onChange = () => {
+    let isReported = false;
+    const report = (): void => {
+      if (!isReported) this.reportLoss();
+      isReported = true;
+    };
+    const onChange = (): void => {
       abort(() => lostMeanwhile(name));
+      if (this.released !== undefined) return;
+      report();
       // The entry keeps the next holder waiting until the work has ended, but no longer than the lock-delay.
-      if (lockDelayMs > 0) delay = setTimeout(() => void this.release(), lockDelayMs).unref();
+      if (lockDelayMs > 0) delay ??= setTimeout(() => void this.release(), lockDelayMs).unref();
     };
     try {
       wait.signal.throwIfAborted();
       // Check again, because the process may have been paused since the server granted the lock.
       if (!this.isHeld()) throw lostLock(name);
+      stop.addEventListener("abort", onStop);
+      for (const place of this.places) place.onChange = onChange;
       wait.endTimeout();
       const result = await work(this.lockWith(ending));
       // The release also reveals a lock that was broken too recently for the backend's watch to notice.
-      if (!this.isHeld() || !(await this.release())) throw lostMeanwhile(name);
-      return result;
+      if (this.isHeld() && (await this.release())) return result;
+      report();
+      throw lostMeanwhile(name);
     } finally {
       const released = this.release();
       stop.removeEventListener("abort", onStop);
@@ -222,21 +291,46 @@ export class Holder {
     }
   }
 
-  /** Aborts the lock's signal, because no work may go on without the lock, and then removes the entry. */
+  /** Returns what a call for several locks gives to its work, in place of the `lock` that {@link run} has passed. */
+  together({ signal, put, delete: remove, txn }: Lock): Locks {
+    const tokens = new Map(this.names.map((name, index) => [name, this.places[index]!.token]));
+    return { tokens, signal, put, delete: remove, txn };
+  }
+
+  /** Aborts the lock's signal, because no work may go on without the lock, and then removes the entries. */
   private release(): Promise<boolean> {
-    this.place.lose();
-    return (this.released ??= this.place.release());
+    if (this.released !== undefined) return this.released;
+    const { promise, resolve } = Promise.withResolvers<boolean>();
+    this.released = promise;
+    for (const place of this.places) place.lose();
+    resolve(releaseAll(this.places));
+    return promise;
+  }
+
+  private reportLoss(): void {
+    const { use, logger, isDisconnected } = this.locking;
+    const { name } = this.request;
+    // `close` has logged that it leaves the lock to expire.
+    if (isDisconnected()) return;
+    measure(LOCKS_LOST, 1, { "quorate.operation": use });
+    // A job logs which run the loss has interrupted.
+    if (use === "job") return;
+    const causes = "it was broken, or this process could not renew it in time";
+    logger.warn({ lock: name }, `the lock ${name} was lost while its work ran: ${causes}`);
+  }
+
+  private writes(): Writes {
+    const { places, locking } = this;
+    // After `close`, the backend rejects the write as `closed`, which says more than `lost`.
+    const isLost = (): boolean => places.some(({ state }) => state === "lost") && !locking.isDisconnected();
+    return new Writes(locking.backend, { name: this.request.name, places, isLost });
   }
 
   private lockWith(ending: LazyAbort): Lock {
-    const { place, locking } = this;
-    const { name } = this.request;
-    // After `close`, the backend rejects the write as `closed`, which says more than `lost`.
-    const isLost = (): boolean => place.state === "lost" && !locking.isDisconnected();
-    const writes = new Writes(locking.backend, { name, place, isLost });
+    const writes = this.writes();
     return {
-      name,
-      token: place.token,
+      name: this.request.name,
+      token: this.places[0]!.token,
       get signal() {
         return ending.signal;
       },
@@ -245,6 +339,12 @@ export class Holder {
       txn: (change, options) => writes.transact(change, options),
     };
   }
+}
+
+/** Releases places, and resolves to false if somebody else had already removed one. */
+function releaseAll(places: readonly Place[]): Promise<boolean> {
+  if (places.length === 1) return places[0]!.release();
+  return Promise.all(places.map(({ release }) => release())).then((results) => results.every(Boolean));
 }
 
 /**

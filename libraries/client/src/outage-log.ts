@@ -11,17 +11,30 @@ export const REPEAT_MS = 60_000;
 export class OutageLog {
   private readonly logger: Log;
   private readonly activity: string;
+  /** The log that reports an outage for all activities of a client, unless this is that log. */
+  private readonly ofClient: OutageLog | undefined;
   private warnedAt = -Infinity;
   /** Whether the last line in the log says that the activity is failing. */
   private isReported = false;
 
   /** @param activity - The subject of the log lines, such as `the job cleanup`. */
-  constructor(logger: Log, activity: string) {
+  constructor(logger: Log, activity: string, ofClient?: OutageLog) {
     this.logger = logger;
     this.activity = activity;
+    this.ofClient = ofClient;
   }
 
-  failed({ code, summary }: QuorateError): void {
+  /**
+   * Returns the log of one of the client's activities. It reports only refusals itself, because an outage affects all
+   * activities, and there can be thousands.
+   */
+  of(activity: string): OutageLog {
+    return new OutageLog(this.logger, activity, this);
+  }
+
+  failed(error: QuorateError): void {
+    const { code, summary } = error;
+    if (code !== "refused" && this.ofClient !== undefined) return this.ofClient.failed(error);
     if (code === "closed" || performance.now() - this.warnedAt < REPEAT_MS) return;
     this.warnedAt = performance.now();
     this.isReported = true;
@@ -30,6 +43,7 @@ export class OutageLog {
   }
 
   succeeded(): void {
+    this.ofClient?.succeeded();
     if (!this.isReported) return;
     this.isReported = false;
     // This is a warning too, so that whoever has seen the problem also sees its end.

@@ -9,38 +9,37 @@ import {
   atMost,
   type CallOptions,
   checkCall,
-  checkTimeout,
-  type ClientTls,
   closed,
   type CloseOptions,
   closeTimeout,
   detached,
   Limit,
 } from "@quorate/calls";
-import { checkTls, warnOfUnknownVariables } from "@quorate/calls/node";
-import {
-  checkFlag,
-  checkFunction,
-  checkOptionNames,
-  checkText,
-  checkWholeNumber,
-  type OptionNames,
-  refuseOptions,
-} from "@quorate/kernel";
-import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
-import { isPool, type PostgresPool } from "@quorate/postgres";
+import { checkFunction, checkText, checkWholeNumber, refuseOptions } from "@quorate/kernel";
+import type { Log } from "@quorate/net/log";
 
-import { type Addresses, readAddresses } from "./addresses.ts";
+import type { Addresses } from "./addresses.ts";
+import type { Backend, ClusterMember, LockRequest, Session } from "./backend.ts";
 import { type Clock, REAL_CLOCK, TEST_CLOCK } from "./clock.ts";
 import { ConnectionMonitor, type ConnectionState } from "./connection-state.ts";
-import type { Link } from "./etcd/endpoints.ts";
-import { every, EVERY_OPTIONS, type EveryOptions, type Run } from "./every.ts";
-import { type JobStatus, jobStatus, listKey } from "./job-status.ts";
+import { Alarms } from "./jobs/alarms.ts";
+import { runGroup } from "./jobs/buckets.ts";
+import { every } from "./jobs/every.ts";
+import { JobKeys } from "./jobs/job-keys.ts";
+import { jobPath } from "./jobs/keys.ts";
+import { jobsNamed } from "./jobs/listing.ts";
+import type { Run } from "./jobs/run.ts";
+import type { CronSchedule } from "./jobs/schedule.ts";
+import { EVERY_OPTIONS, type EveryOptions, type JobContext, READS_AT_ONCE, Scheduler } from "./jobs/scheduler.ts";
+import { concurrencyOf, RUN_OPTIONS, type Schedules, schedulesOf } from "./jobs/schedules.ts";
+import { Slots } from "./jobs/slots.ts";
+import type { JobStatus } from "./jobs/status.ts";
 import { Joins } from "./joins.ts";
 import { checkKey, checkKeys, type Entry, type Keys } from "./keys.ts";
 import { lead } from "./lead.ts";
 import { type Lease, LEASE_OPTIONS, leaseOf, type LeaseOptions } from "./lease.ts";
 import { LiveMap, type LiveMapContext, type OnChange } from "./live-map.ts";
+import { handleOf, type LockHandle } from "./lock-handle.ts";
 import {
   EXCLUSIVE_OPTIONS,
   type ExclusiveOptions,
@@ -50,66 +49,34 @@ import {
   type Locking,
   type LockOptions,
   lockRequest,
+  type Locks,
+  type LockUse,
   processName,
+  sortedNames,
   type Tried,
   type Work,
 } from "./lock.ts";
+import { OutageLog } from "./outage-log.ts";
+import { visible } from "./own-keys.ts";
 import type { LockStatus } from "./queue.ts";
 import { discover, type Discovery, register, type RegisterOptions, type Registration } from "./registry.ts";
-import { type CronSchedule, readSchedule } from "./schedule.ts";
-import type { Backend, ClusterMember, LockRequest, Session } from "./backend.ts";
-import { backendAt } from "./backends.ts";
+import { share, SHARE_OPTIONS, type ShareOptions } from "./shares/share.ts";
 import { withLimit } from "./signals.ts";
 import { Spans } from "./spans.ts";
-import { OutageLog } from "./outage-log.ts";
 import { ttlSecondsOf } from "./validity.ts";
 import { type Watch, watch, WATCH_OPTIONS, type WatchOptions } from "./watch.ts";
 import { type Transaction, Writes } from "./writes.ts";
 
-type Address = string | readonly string[] | PostgresPool;
-
-export interface ConnectOptions {
-  /**
-   * TLS certificates in PEM format. Addresses that begin with `https://` use TLS even without this option, and `ca` is
-   * optional for them.
-   */
-  readonly tls?: ClientTls | undefined;
-  readonly user?: string | undefined;
-  /** The password of `user`, or of the user in a `postgres://` address. */
-  readonly password?: string | undefined;
-  /**
-   * Timeout for a call in milliseconds, including retries on other nodes. A large read from etcd does not time out
-   * while its response is still arriving. A call's own `timeoutMs` takes its place. Default 10 s.
-   */
-  readonly timeoutMs?: number | undefined;
-  /**
-   * Receives the problems that have no call to reject, such as a scheduled job that throws. `console` and a pino logger
-   * both fit. By default, warnings and errors are printed to the console.
-   */
-  readonly logger?: Log | undefined;
-  /**
-   * On PostgreSQL, whether to tell a restart from a failover by the server's timeline. Set it to false for a managed
-   * service that hides its timeline, or keeps it in a failover. Every restart then counts as a failover, after which
-   * new locks wait for their `ttlMs`. Default true.
-   */
-  readonly useTimeline?: boolean | undefined;
+/** The arguments of a call that takes locks. */
+interface LockCall {
+  readonly use: LockUse;
+  readonly name: string;
+  readonly work: unknown;
+  readonly options: LockOptions;
+  /** The names of the call's options. */
+  readonly known: Readonly<Record<string, true>>;
 }
 
-/**
- * `jobs` reads this many at a time. On PostgreSQL all reads share one connection, so more would hold up the client's
- * other calls.
- */
-const JOBS_AT_ONCE = 16;
-
-const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
-  tls: true,
-  user: true,
-  password: true,
-  timeoutMs: true,
-  logger: true,
-  useTimeline: true,
-};
-export const TIMEOUT_MS = 10_000;
 /** The default time of `close`, which is also the time that Docker gives a container to stop. */
 const CLOSE_MS = 10_000;
 /**
@@ -119,80 +86,7 @@ const CLOSE_MS = 10_000;
 const STOPPING = { share: 1 / 5, maxMs: 3000 };
 
 /**
- * Creates a client for the addresses in `QUORATE_ENDPOINTS`, or else for the cluster that `quorate up` runs on this
- * machine. If there is neither, every call fails at once.
- * @throws TypeError for an invalid address or an unknown option
- * @example
- * const q = connect({ timeoutMs: 5000 });
- */
-export function connect(options?: ConnectOptions): Quorate;
-/**
- * Creates a client. The connection is opened on the first call.
- * @param addresses - Where the keys and locks are kept. `undefined` is refused, because it usually comes from an
- *   environment variable that is not set, and the default could then be the wrong place.
- *   - `postgres://USER:PASSWORD@HOST/DATABASE`, or a `pg.Pool`, with whose settings the client opens its own
- *     connections.
- *   - `memory://NAME`, for unit tests. The clients of one process that use the same name share their keys and locks.
- *   - `HOST:PORT` of one or more nodes of a cluster, as an array or a comma-separated string. For a ZooKeeper ensemble,
- *     begin with `zookeeper://` and optionally end with a chroot such as `/app`.
- * @throws TypeError for an invalid address or an unknown option
- * @example
- * const q = connect("10.0.0.1:7502,10.0.0.2:7502,10.0.0.3:7502");
- */
-export function connect(
-  addresses: string | readonly string[] | PostgresPool | undefined,
-  options?: ConnectOptions,
-): Quorate;
-export function connect(
-  ...args: [(Address | ConnectOptions | undefined | null)?, (ConnectOptions | undefined)?]
-): Quorate {
-  const [first, options] = args;
-  if (args.length === 0) return connectOver(undefined, undefined);
-  if (first === undefined || first === null) {
-    const advice = "check the variable that it comes from, or leave the argument out to use QUORATE_ENDPOINTS";
-    throw new TypeError(`the address is ${first}: ${advice}`);
-  }
-  const isOptions = typeof first === "object" && !Array.isArray(first) && !isPool(first) && args.length === 1;
-  // The casts are safe because `connectOver` checks both arguments.
-  if (isOptions) return connectOver(undefined, undefined, first as ConnectOptions);
-  return connectOver(undefined, first as Address, options);
-}
-
-/**
- * Works like {@link connect}, but the connections to etcd's API depend on `link`, so that a test cluster can break
- * them.
- */
-export function connectOver(
-  link: Link | undefined,
-  addresses: Address | undefined,
-  options: ConnectOptions = {},
-): Quorate {
-  checkOptionNames(options, CONNECT_OPTIONS);
-  const { tls, user, password, useTimeline, timeoutMs = TIMEOUT_MS, logger = consoleLog } = options;
-  checkTls(tls);
-  if (user !== undefined) checkText("user", user);
-  // The message must not show the value, because it is a secret.
-  if (password !== undefined && typeof password !== "string") throw new TypeError("password must be a string");
-  checkTimeout(timeoutMs);
-  checkLogger(logger);
-  if (useTimeline !== undefined) checkFlag("useTimeline", useTimeline);
-  const cluster = readAddresses(addresses);
-  // An address of PostgreSQL can supply the other half of the login, and memory ignores both.
-  const needsBoth = cluster.protocol === "etcd" || cluster.protocol === "zookeeper";
-  if (needsBoth && (user === undefined) !== (password === undefined)) {
-    throw new TypeError(user === undefined ? "password needs the user option" : "user needs the password option");
-  }
-  warnOfUnknownVariables(logger);
-  return new Quorate(
-    backendAt(cluster, { tls, user, password, timeoutMs, useTimeline, link }),
-    timeoutMs,
-    logger,
-    cluster,
-  );
-}
-
-/**
- * The client that {@link connect} returns: keys, watches, locks and leaders. The class is exported for `instanceof`,
+ * The client that `connect` returns: keys, watches, locks and leaders. The class is exported for `instanceof`,
  * and as a token for dependency injection. Always create a client with `connect`.
  *
  * Every call that waits takes `{ signal, timeoutMs }` in its last argument. An aborted signal rejects it as
@@ -203,6 +97,9 @@ export function connectOver(
 export class Quorate {
   private readonly backend: Backend;
   private readonly logger: Log;
+  /** Reports an outage once, for all activities in the background. */
+  private readonly outageLog: OutageLog;
+  private readonly jobContext: JobContext;
   private readonly writes: Writes;
   private readonly joins: Joins;
   private readonly spans: Spans;
@@ -234,7 +131,7 @@ export class Quorate {
   /**
    * @param addresses - The cluster's addresses. A simulation omits them, which turns off tracing and keeps the host
    *   name out of locks, so that a run is the same on every machine.
-   * @internal Use {@link connect}.
+   * @internal Use `connect`.
    */
   constructor(backend: Backend, timeoutMs: number, logger: Log, addresses?: Addresses) {
     this.logger = logger;
@@ -244,6 +141,8 @@ export class Quorate {
     this.doJobsPing = addresses?.protocol !== "postgres";
     setMaxListeners(0, this.closing.signal, this.drained.signal, this.stopping.signal);
     this.backend = backend;
+    this.outageLog = new OutageLog(logger, "the client");
+    this.jobContext = { alarms: new Alarms(this.clock), reads: new Slots(READS_AT_ONCE) };
     this.writes = new Writes(backend);
     this.joins = new Joins(backend, timeoutMs);
     this.monitor = new ConnectionMonitor(backend, logger);
@@ -287,7 +186,7 @@ export class Quorate {
 
   /**
    * Deletes a key, or all keys with a prefix. Returns the number of keys that existed. A deletion by prefix
-   * leaves all locks alone.
+   * leaves all locks and jobs alone.
    * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`,
    *   the keys may have been deleted, or may still be deleted later. The client does not repeat the write. `refused` if
    *   a node rejects it.
@@ -381,10 +280,40 @@ export class Quorate {
    * @example
    * await q.lock("reports", (lock) => lock.put("last-report", new Date().toISOString()));
    */
-  lock<T>(name: string, work: (lock: Lock) => T | Promise<T>, options: LockOptions = {}): Promise<T> {
-    return this.hold(name, work, options, LOCK_OPTIONS, this.drained, (locking, request) =>
-      this.runLocked("lock", locking, request, work),
-    );
+  lock<T>(name: string, work: (lock: Lock) => T | Promise<T>, options?: LockOptions): Promise<T>;
+  /**
+   * Runs `work` under up to 64 locks. They are taken in sorted order, so two such calls never wait for each other, and
+   * the writes of `locks` are fenced by all of them.
+   * @throws the same errors as for one lock. It is `lost` if any of the locks was.
+   * @example
+   * await q.lock(["accounts/ada", "accounts/bob"], (locks) => locks.txn(transfer));
+   */
+  lock<T>(names: readonly string[], work: (locks: Locks) => T | Promise<T>, options?: LockOptions): Promise<T>;
+  async lock<T>(
+    names: string | readonly string[],
+    work: (held: never) => T | Promise<T>,
+    options: LockOptions = {},
+  ): Promise<T> {
+    return (await this.locked("lock", names, work, options))!.value;
+  }
+
+  /**
+   * Waits for a lock as {@link lock} does, and returns it as a handle. Use it where one function cannot contain the
+   * work, as across middleware. The lock is held until you close the handle, which `await using` does for you.
+   * @throws the same errors as {@link lock} does before its work runs. The lock is not held then.
+   * @example
+   * await using lock = await q.acquire("reports", { timeoutMs: 5000 });
+   */
+  acquire(name: string, options?: LockOptions): Promise<Lock & LockHandle>;
+  /**
+   * Waits for several locks as {@link lock} does, and returns them as one handle.
+   * @throws the same errors as for one lock. None is held then.
+   * @example
+   * await using locks = await q.acquire(["accounts/ada", "accounts/bob"]);
+   */
+  acquire(names: readonly string[], options?: LockOptions): Promise<Locks & LockHandle>;
+  acquire(names: string | readonly string[], options: LockOptions = {}): Promise<(Lock | Locks) & LockHandle> {
+    return handleOf<Lock | Locks>(async (work) => void (await this.locked("acquire", names, work, options)));
   }
 
   /**
@@ -395,13 +324,26 @@ export class Quorate {
    * @example
    * const { isAcquired } = await q.tryLock("reindex", () => reindex());
    */
-  tryLock<T>(name: string, work: (lock: Lock) => T | Promise<T>, options: LockOptions = {}): Promise<Tried<T>> {
-    return this.hold(name, work, options, LOCK_OPTIONS, this.drained, (locking, request) =>
-      this.spans.lock("tryLock", name, work, async (held): Promise<Tried<T>> => {
-        const holder = await Holder.acquire(locking, { ...request, ifFree: true });
-        return holder ? { isAcquired: true, value: await holder.run(held) } : { isAcquired: false };
-      }),
-    );
+  tryLock<T>(name: string, work: (lock: Lock) => T | Promise<T>, options?: LockOptions): Promise<Tried<T>>;
+  /**
+   * Like {@link lock} with several names, but runs `work` only if all the locks are free.
+   * @throws the same errors as {@link lock}. After `lost` with the `outcome` `unknown`, `work` has run at least in
+   *   part.
+   * @example
+   * const { isAcquired } = await q.tryLock(["seats/7", "seats/8"], (locks) => locks.txn(book));
+   */
+  tryLock<T>(
+    names: readonly string[],
+    work: (locks: Locks) => T | Promise<T>,
+    options?: LockOptions,
+  ): Promise<Tried<T>>;
+  async tryLock<T>(
+    names: string | readonly string[],
+    work: (held: never) => T | Promise<T>,
+    options: LockOptions = {},
+  ): Promise<Tried<T>> {
+    const result = await this.locked("tryLock", names, work, options);
+    return result === undefined ? { isAcquired: false } : { isAcquired: true, value: result.value };
   }
 
   /**
@@ -425,10 +367,13 @@ export class Quorate {
     work: (permit: Lock) => T | Promise<T>,
     options: ExclusiveOptions = {},
   ): Promise<T> {
-    return this.hold(name, work, options, EXCLUSIVE_OPTIONS, this.drained, (locking, request) => {
+    return this.hold({ use: "semaphore", name, work, options, known: EXCLUSIVE_OPTIONS }, (locking, request) => {
       if (typeof permits !== "number") throw new TypeError("the second argument must be the number of permits");
       checkWholeNumber("permits", permits, 1);
-      return this.runLocked("semaphore", locking, { ...request, permits }, work);
+      // There is always a holder, because the request does not have `ifFree`.
+      const run = async (held: Work<T>): Promise<T> =>
+        (await Holder.acquire(locking, { ...request, permits }))!.run(held);
+      return this.spans.lock("semaphore", name, work, run);
     });
   }
 
@@ -453,11 +398,36 @@ export class Quorate {
     work: (leader: Lock) => T | Promise<T>,
     options: ExclusiveOptions = {},
   ): Promise<T | undefined> {
-    return this.hold(name, work, options, EXCLUSIVE_OPTIONS, this.closing, (locking, request) =>
+    return this.hold({ use: "lead", name, work, options, known: EXCLUSIVE_OPTIONS }, (locking, request) => {
+      const [term, refusals] = [this.spans.term("lead", work), this.outageLog.of(`the election ${name}`)];
       // A leader never finishes by itself, so `close` does not wait before it asks it to stop.
-      this.observed(new OutageLog(this.logger, `the election ${name}`), () =>
-        lead({ ...locking, stop: locking.wait.signal }, request, this.spans.term(work)),
-      ),
+      return this.observed(() => lead({ ...locking, stop: locking.wait.signal }, request, term, refusals));
+    });
+  }
+
+  /**
+   * Divides items among all clients that call this with the same name, and runs `work` for each of this client's. An
+   * item has one owner at a time, who holds the lock `NAME/ITEM`. The shares differ by at most one, once settled.
+   *
+   * `work` should run until its signal aborts, which it does when the item moves or is removed, when its lock is lost,
+   * and at {@link close}. The next owner begins after `work` has ended. If it returns or throws by itself, that is
+   * logged, and it starts again after a pause that grows from 250 ms to 30 s.
+   * @param items - A fixed list, or `{ prefix }` for the keys that begin with it, without the prefix. Those may change.
+   * @returns Resolves after `options.signal` aborts or {@link close} is called, once all of `work` has ended.
+   * @throws TypeError or RangeError for a wrong argument. An outage or a refusal by the cluster is not an error: the
+   *   client logs it, and keeps trying.
+   * @example
+   * await q.share("streams", { prefix: "tenants/" }, (tenant, { signal }) => consume(tenant, signal));
+   */
+  share(
+    name: string,
+    items: readonly string[] | { readonly prefix: string },
+    work: (item: string, lock: Lock) => unknown,
+    options: ShareOptions = {},
+  ): Promise<void> {
+    const traced = (item: string, lock: Lock): unknown => this.spans.term("share", (held) => work(item, held))(lock);
+    return this.hold({ use: "share", name, work, options, known: SHARE_OPTIONS }, (locking, request) =>
+      this.observed(() => share(locking, request, { items, settleMs: options.settleMs, work: traced })),
     );
   }
 
@@ -472,8 +442,8 @@ export class Quorate {
    *   length since 1970 UTC, and the job starts at once if the current period has had no run yet. A new or changed cron
    *   schedule waits for its next due time.
    * @returns Resolves after `options.signal` aborts or {@link close} is called, once the current run has ended.
-   * @throws RangeError for a cron expression that is invalid or matches no date, or for an unknown time zone. An outage
-   *   or a refusal by the cluster is not an error: the client logs it, and keeps trying.
+   * @throws RangeError for a cron expression that is invalid, ambiguous or never due, or for an unknown time zone. An
+   *   outage or a refusal by the cluster is not an error: the client logs it, and keeps trying.
    * @example
    * await q.every("cleanup", 60_000, ({ due }) => deleteCartsBefore(due));
    * await q.every("report", { cron: "0 4 * * *", timeZone: "Europe/Berlin" }, sendReport);
@@ -484,30 +454,38 @@ export class Quorate {
     work: (run: Run) => unknown,
     options: EveryOptions = {},
   ): Promise<void> {
-    return this.hold(name, work, options, EVERY_OPTIONS, this.closing, async (locking, request) => {
-      const { repeatInterrupted = false, maxRunMs = Infinity } = options;
-      checkFlag("repeatInterrupted", repeatInterrupted);
-      checkTimeout(maxRunMs, "maxRunMs");
-      const outage = new OutageLog(this.logger, `the job ${name}`);
-      const job = {
-        schedule: await readSchedule(schedule),
-        work: this.spans.run(work),
-        repeatInterrupted,
-        maxRunMs,
-        outage,
-      };
-      const stop = new Limit({ signal: options.signal }, { parent: locking.stop });
-      const run = (): Promise<void> => every({ ...locking, stop: stop.signal }, request, job);
-      // A job outlasts the request or the transaction in which it was scheduled.
-      return detached(() => (this.doJobsPing ? this.observed(outage, run) : run())).finally(() => stop.end());
-    });
+    const call = { name, work, options, known: EVERY_OPTIONS };
+    return this.schedule(
+      call,
+      this.spans.run("every", work),
+      () => 1,
+      (scheduler) => every(scheduler, schedule),
+    );
   }
 
   /**
-   * Describes the jobs that any client has scheduled with {@link every}, sorted by name: each one's last run and its
-   * outcome, the run in progress, and the next due time. Pass a name for one job, or a prefix for several. A job stays
-   * listed when no instance runs it, until you delete the key `quorate.jobs/NAME`, in which the name is
-   * percent-encoded.
+   * Returns a group of schedules that are stored as data, such as one for each tenant. Any client can change them, and
+   * those that call the group's `run` divide them among themselves.
+   * @param group - The group's name, without a slash.
+   * @example
+   * const syncs = q.schedules("sync");
+   * await syncs.set("42", { cron: "0 4 * * *", timeZone: "Europe/Berlin" });
+   */
+  schedules(group: string, ...more: never[]): Schedules {
+    refuseOptions(more, "pass them to the group's run");
+    const run: Schedules["run"] = (work, options = {}) => {
+      const keyed = (each: Run): unknown => work({ ...each, key: each.name.slice(group.length + 1) });
+      const call = { name: group, work, options, known: RUN_OPTIONS };
+      return this.schedule(call, this.spans.run("schedules.run", keyed), () => concurrencyOf(options), runGroup);
+    };
+    const { backend, clock } = this;
+    return schedulesOf({ backend, clock, run, request: (...call) => this.track(this.request(...call)) }, group);
+  }
+
+  /**
+   * Describes the jobs of {@link every} and the stored {@link schedules} of all clients, sorted by name: each one's
+   * last run and its outcome, the run in progress, and the next due time. Pass a name for one job, or a prefix for
+   * several. A job stays listed when no instance runs it, until you call {@link retireJob}.
    * @throws QuorateError `unavailable` if no node answers within `timeoutMs`, or `refused` if a node rejects the call.
    *   It is safe to retry.
    * @example
@@ -517,22 +495,21 @@ export class Quorate {
    */
   async jobs(names: Keys, options?: CallOptions): Promise<readonly JobStatus[]> {
     checkKeys(names);
-    const { backend } = this;
-    const describe = async (limit: Limit | undefined): Promise<readonly JobStatus[]> => {
-      const source = {
-        get: async (key: string) => (await backend.read(key, undefined, limit)).entries[0]?.value,
-        isHeld: async (name: string) => (await backend.locks(name, limit)).some(({ holders }) => holders.length > 0),
-      };
-      const keys = typeof names === "string" ? listKey(names) : { prefix: listKey(names.prefix) };
-      const { entries } = await backend.read(keys, undefined, limit);
-      const jobs: JobStatus[] = [];
-      for (let at = 0; at < entries.length; at += JOBS_AT_ONCE) {
-        const some = entries.slice(at, at + JOBS_AT_ONCE);
-        jobs.push(...(await Promise.all(some.map(({ key, value }) => jobStatus(key, value, source)))));
-      }
-      return jobs.toSorted((a, b) => (a.name < b.name ? -1 : 1));
-    };
-    return this.track(this.request("jobs", options, describe));
+    return this.track(this.request("jobs", options, (limit) => jobsNamed(this.backend, names, limit)));
+  }
+
+  /**
+   * Forgets a job of {@link every} that no instance schedules any more, and returns whether it was known. A later job
+   * with the same name then counts as new. If an instance still schedules it, it comes back at its next due time.
+   * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`,
+   *   the job may have been forgotten. `refused` if a node rejects the call.
+   * @example
+   * await q.retireJob("report");
+   */
+  async retireJob(name: string, options?: CallOptions): Promise<boolean> {
+    checkKey(name);
+    const keys = new JobKeys(this.backend, name, jobPath(name));
+    return this.track(this.request("retireJob", options, (limit) => keys.delete(limit)));
   }
 
   /**
@@ -610,7 +587,7 @@ export class Quorate {
 
   /**
    * Calls `listener` with the connection state as soon as it is known, and again whenever it changes. While there are
-   * listeners, or `lead` or `discover` is running, the client pings the cluster every two seconds.
+   * listeners, or `lead`, `share` or `discover` is running, the client pings the cluster every two seconds.
    * @returns A function that removes the listener.
    * @example
    * q.onState((state) => console.log(state.error?.message ?? state.type));
@@ -622,9 +599,9 @@ export class Quorate {
   }
 
   /**
-   * Shuts the client down. Watches, leases and registrations end, leaders step down, and no further run of a job
-   * begins. The client then waits for work that runs under locks and for pending reads and writes, and closes the
-   * connection.
+   * Shuts the client down. Watches, leases and registrations end, leaders step down, shared items are handed over, and
+   * no further run of a job begins. The client then waits for work that runs under locks and for pending reads and
+   * writes, and closes the connection.
    *
    * The work that is running may finish, and can take further locks. Its signals abort only when a fifth of `timeoutMs`
    * is left, or three seconds if that is less. `timeoutMs` is 10 s by default. Other calls may still get a lock
@@ -656,7 +633,7 @@ export class Quorate {
   }
 
   private get mapContext(): LiveMapContext {
-    return { backend: this.backend, logger: this.logger, closing: this.closing.signal };
+    return { backend: this.backend, logger: this.logger, outageLog: this.outageLog, closing: this.closing.signal };
   }
 
   private async read(operation: "get" | "list", keys: Keys, options?: CallOptions): Promise<readonly Entry[]> {
@@ -664,7 +641,7 @@ export class Quorate {
     const { entries } = await this.track(
       this.request(operation, options, (limit) => this.backend.read(keys, undefined, limit)),
     );
-    return entries;
+    return visible(keys, entries);
   }
 
   /** Traces a call, and runs it under its signal and its timeout. */
@@ -700,46 +677,74 @@ export class Quorate {
     return session;
   }
 
-  /**
-   * Checks the arguments of a call that takes a lock, and runs it. `close` waits for such a call.
-   * @param until - The stage of `close` from which the call takes no lock any more.
-   */
+  /** Checks the arguments of a call that takes locks, and runs it. `close` waits for such a call. */
   private async hold<T>(
-    name: string,
-    work: unknown,
-    options: LockOptions,
-    known: Readonly<Record<string, true>>,
-    until: AbortController,
-    use: (locking: Locking, request: LockRequest) => Promise<T>,
+    { use, name, work, options, known }: LockCall,
+    call: (locking: Locking, request: LockRequest) => Promise<T>,
   ): Promise<T> {
     checkKey(name);
     checkFunction("work", work);
     checkCall(options, known);
     const request = lockRequest(name, options, this.defaultValue);
-    const { signal: stop } = this.stopping;
-    until.signal.throwIfAborted();
-    const wait = new Limit(options, { parent: until.signal, lock: name, timers: this.clock.timers });
-    const { backend, joins, logger, clock } = this;
-    const isDisconnected = (): boolean => this.isDisconnected;
+    // The work that `close` lets finish may need further locks, but nothing begins that would go on for ever.
+    const { signal: until } = use === "lead" || use === "share" || use === "job" ? this.closing : this.drained;
+    until.throwIfAborted();
+    const wait = new Limit(options, { parent: until, lock: name, timers: this.clock.timers });
+    const { backend, joins, logger, outageLog, clock } = this;
+    const [stop, isDisconnected] = [this.stopping.signal, (): boolean => this.isDisconnected];
     try {
-      return await this.track(use({ backend, joins, logger, clock, wait, stop, isDisconnected }, request));
+      return await this.track(
+        call({ use, backend, joins, logger, outageLog, clock, wait, stop, isDisconnected }, request),
+      );
     } finally {
       wait.end();
     }
   }
 
-  /** Waits for a lock or a permit, and runs `work` under it. */
-  private runLocked<T>(operation: string, locking: Locking, request: LockRequest, work: Work<T>): Promise<T> {
-    // There is always a holder, because the request does not have `ifFree`.
-    const run = async (held: Work<T>): Promise<T> => (await Holder.acquire(locking, request))!.run(held);
-    return this.spans.lock(operation, request.name, work, run);
+  /** Runs `work` under one lock or several. Resolves to undefined if `tryLock` finds one of them busy. */
+  private async locked<T>(
+    use: "lock" | "tryLock" | "acquire",
+    names: string | readonly string[],
+    work: (held: never) => T | Promise<T>,
+    options: LockOptions,
+  ): Promise<{ readonly value: T } | undefined> {
+    const sorted = sortedNames(names);
+    const name = sorted.join(" and ");
+    return this.hold({ use, name, work, options, known: LOCK_OPTIONS }, (locking, request) => {
+      let holder: Holder | undefined;
+      // The cast is safe because the overloads tie the argument of `work` to the type of `names`.
+      const given: Work<T> = (lock) => work((typeof names === "string" ? lock : holder!.together(lock)) as never);
+      return this.spans.lock(use, name, given, async (held) => {
+        holder = await Holder.acquire(locking, use === "tryLock" ? { ...request, ifFree: true } : request, sorted);
+        return holder && { value: await holder.run(held) };
+      });
+    });
+  }
+
+  /** Runs `every`, or a group's `run`. */
+  private schedule(
+    call: Omit<LockCall, "use"> & { readonly options: EveryOptions },
+    work: (run: Run) => unknown,
+    concurrency: () => number,
+    takePart: (scheduler: Scheduler) => Promise<void>,
+  ): Promise<void> {
+    return this.hold({ ...call, use: "job" }, async (locking, request) => {
+      const { signal, repeatInterrupted, maxRunMs } = call.options;
+      const options = { ...this.jobContext, work, repeatInterrupted, maxRunMs, slots: new Slots(concurrency()) };
+      const stop = new Limit({ signal }, { parent: locking.stop });
+      const run = async (): Promise<void> =>
+        takePart(new Scheduler({ ...locking, stop: stop.signal }, request, options));
+      // A job outlasts the request or the transaction in which it was scheduled.
+      await detached(() => (this.doJobsPing ? this.observed(run) : run())).finally(() => stop.end());
+    });
   }
 
   /**
-   * Runs an election or a scheduled job. Such a call outlasts any outage, so only the log can tell the user that the
-   * cluster is out of reach.
+   * Runs an election, a share or a scheduled job. Such a call outlasts any outage, so only the log can tell the user
+   * that the cluster is out of reach.
    */
-  private async observed<T>(outageLog: OutageLog, run: () => Promise<T>): Promise<T> {
+  private async observed<T>(run: () => Promise<T>): Promise<T> {
+    const { outageLog } = this;
     const stopObserving = this.monitor.observe((state) => {
       if (state.type === "connected") outageLog.succeeded();
       else if (state.type === "disconnected" && state.error.code === "unavailable") outageLog.failed(state.error);

@@ -9,7 +9,6 @@ import { checkKey } from "./keys.ts";
 import { LiveMap, type LiveMapContext } from "./live-map.ts";
 import type { Session } from "./backend.ts";
 import { anyOf } from "./signals.ts";
-import { OutageLog } from "./outage-log.ts";
 
 export interface RegisterOptions extends CallOptions {
   /**
@@ -91,7 +90,7 @@ export async function register(
     }
   };
   let instance = await add(limit);
-  const outageLog = new OutageLog(client.logger, `the registration under ${name}`);
+  const outageLog = client.outageLog.of(`the registration under ${name}`);
   const ending = new AbortController();
   const { signal } = anyOf(client.closing, ending.signal);
   const isOver = (): boolean => signal.aborted;

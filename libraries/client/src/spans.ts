@@ -3,11 +3,11 @@
  * lock, but never a key or a value, because either may hold a secret such as a session token.
  */
 
-import { type Attributes, isTracing, type Span, traced } from "@quorate/calls";
+import { type Attributes, hasCode, isTracing, markFailed, type Span, traced } from "@quorate/calls";
 import { parseAddress } from "@quorate/net";
 
 import type { Addresses } from "./addresses.ts";
-import type { Run } from "./every.ts";
+import type { Run } from "./jobs/run.ts";
 import type { Lock } from "./lock.ts";
 
 type Work<Held, T> = (held: Held) => T | Promise<T>;
@@ -49,18 +49,26 @@ export class Spans {
     );
   }
 
-  /** Wraps a leader's work, so that each term of office is a span. The wait for an election is not traced. */
-  term<T>(work: Work<Lock, T>): Work<Lock, T> {
-    return (lock) => (this.isOn ? traced("quorate.lead", {}, async (span) => work(this.held(lock, span))) : work(lock));
+  /** Wraps the work of a leader or of an item's owner, so that each term is a span. The wait for it is not traced. */
+  term<T>(operation: "lead" | "share", work: Work<Lock, T>): Work<Lock, T> {
+    return (lock) =>
+      this.isOn ? traced(`quorate.${operation}`, {}, (span) => this.under(lock, span, work)) : work(lock);
   }
 
   /** Wraps a scheduled job. Each run starts a new trace, because one trace for all runs would grow without end. */
-  run(work: Work<Run, unknown>): Work<Run, unknown> {
+  run(operation: "every" | "schedules.run", work: Work<Run, unknown>): Work<Run, unknown> {
     return (run) => {
       if (!this.isOn) return work(run);
       const attributes = { "quorate.job.due": run.due, "quorate.job.missed": run.missed };
-      return traced("quorate.every", { isRoot: true, attributes }, async (span) => work(this.held(run, span)));
+      return traced(`quorate.${operation}`, { isRoot: true, attributes }, (span) => this.under(run, span, work));
     };
+  }
+
+  /** Runs work whose call does not reject if the lock is lost, and marks its span as failed in that case. */
+  private async under<Held extends Lock, T>(lock: Held, span: Span | undefined, work: Work<Held, T>): Promise<T> {
+    const result = await work(this.held(lock, span));
+    if (span !== undefined && hasCode(lock.signal.reason, "lost")) markFailed(span, "lost");
+    return result;
   }
 
   private get isOn(): boolean {

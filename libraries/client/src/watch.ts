@@ -6,6 +6,7 @@ import { checkWholeNumber, type OptionNames } from "@quorate/kernel";
 import { closable } from "./closable.ts";
 import type { Keys } from "./keys.ts";
 import type { Backend, Batch, Change } from "./backend.ts";
+import { visible } from "./own-keys.ts";
 import { anyOf } from "./signals.ts";
 
 export interface WatchOptions extends CallOptions {
@@ -49,7 +50,7 @@ export async function watch(
   try {
     const batches = backend.watch(keys, { after: options.after, signal, limit });
     const first = await batches.next();
-    const changes = changesOf(first.value?.changes ?? [], batches, signal, end);
+    const changes = changesOf(keys, first.value?.changes ?? [], batches, signal, end);
     const stream: Watch = {
       next: () => changes.next(),
       return() {
@@ -68,6 +69,7 @@ export async function watch(
 }
 
 async function* changesOf(
+  keys: Keys,
   first: readonly Change[],
   batches: AsyncGenerator<Batch, void, undefined>,
   signal: AbortSignal,
@@ -75,7 +77,7 @@ async function* changesOf(
 ): AsyncGenerator<Change, void, undefined> {
   try {
     for (let changes: readonly Change[] | undefined = first; changes; changes = (await batches.next()).value?.changes) {
-      for (const change of changes) {
+      for (const change of visible(keys, changes)) {
         if (signal.aborted) return;
         yield change;
       }

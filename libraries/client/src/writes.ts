@@ -1,15 +1,16 @@
 /** Puts, deletes and transactions, optionally on the condition that a lock is still held. */
 
-import { type CallOptions, hasCode, type Limit } from "@quorate/calls";
+import { type CallOptions, hasCode, type Limit, QuorateError } from "@quorate/calls";
 import { checkFunction, refuseOptions } from "@quorate/kernel";
 
 import { Conflicts } from "./conflicts.ts";
 import { bytesOfValue, checkKey, checkKeys, type Keys, textOf } from "./keys.ts";
-import { checkDataKey } from "./lock-keys.ts";
+import { checkDataKey } from "./own-keys.ts";
 import type { Place } from "./queue.ts";
-import type { Backend, Committed, Condition, KeyChange, State } from "./backend.ts";
+import type { Backend, Commit, Committed, Condition, KeyChange, State } from "./backend.ts";
 import { settled } from "./settled.ts";
 import { withLimit } from "./signals.ts";
+import { Turns } from "./turns.ts";
 import { lostLock } from "./validity.ts";
 
 /**
@@ -18,6 +19,9 @@ import { lostLock } from "./validity.ts";
  *
  * The end comes when your function returns, so await every `get` before that. Otherwise `txn` rejects with a TypeError.
  * A later `put` or `delete` throws one too.
+ *
+ * A transaction that writes is refused if it reads or writes more than 128 keys, or has more than 1,000,000 bytes of
+ * keys and values. Each lock that fences it counts as one key that it reads.
  */
 export interface Transaction {
   /**
@@ -42,10 +46,10 @@ export interface Transaction {
   readonly delete: (key: string) => void;
 }
 
-/** The lock under which changes are made. */
+/** The locks under which changes are made. */
 export interface Guard {
   readonly name: string;
-  readonly place: Place;
+  readonly places: readonly Place[];
   /** Whether the client already knows that the lock is lost, so that no server need be asked. */
   readonly isLost: () => boolean;
 }
@@ -57,6 +61,15 @@ interface Observed {
 }
 
 type Success = Extract<Committed, { readonly type: "committed" }>;
+
+/**
+ * The limits of a transaction that writes. They are the lowest of any backend, so that a program which passes its unit
+ * tests works on all of them. etcd accepts 128 comparisons and 128 changes, and ZooKeeper a request of 1 MiB.
+ */
+const MOST = { keys: 128, bytes: 1_000_000 };
+
+/** Each client's turns, by its backend. */
+const turnsOf = new WeakMap<Backend, Turns>();
 
 export class Writes {
   private readonly backend: Backend;
@@ -86,15 +99,23 @@ export class Writes {
 
   private async retry<T>(work: (transaction: Transaction) => T | Promise<T>, limit: Limit | undefined): Promise<T> {
     const conflicts = new Conflicts(limit);
-    for (;;) {
-      const attempt = new Attempt(this.backend, limit);
-      const outcome = await settled(() => work(attempt));
-      if (outcome.type === "ended") attempt.seal();
-      if (await this.takesEffect(attempt, outcome.type === "failed", limit)) {
-        if (outcome.type === "failed") throw outcome.error;
-        return outcome.value;
+    const turns = turnsOf.getOrInsertComputed(this.backend, () => new Turns());
+    // A transaction that begins with a contested key lines up at once, or it would spoil the current turn.
+    const lineUp = (key: string): Promise<void> | undefined =>
+      turns.has(key) && !conflicts.hasTurn ? conflicts.takeTurn(turns, [key]) : undefined;
+    try {
+      for (;;) {
+        const attempt = new Attempt(this.backend, limit, lineUp);
+        const outcome = await settled(() => work(attempt));
+        if (outcome.type === "ended") attempt.seal();
+        if (await this.takesEffect(attempt, outcome.type === "failed", limit)) {
+          if (outcome.type === "failed") throw outcome.error;
+          return outcome.value;
+        }
+        await conflicts.wait([turns, attempt.contestedKeys()]);
       }
-      await conflicts.wait();
+    } finally {
+      conflicts.end();
     }
   }
 
@@ -110,6 +131,7 @@ export class Writes {
     const isConsistent = this.backend.hasSnapshots || conditions.length === 0;
     const needsLock = this.guard !== undefined && !hasFailed;
     if (isConsistent && changes.length === 0 && !needsLock) return true;
+    if (changes.length > 0 || needsLock) checkLimits(changes, conditions, this.guard?.places.length ?? 0);
     return (await this.commit(changes, conditions, limit)) !== undefined;
   }
 
@@ -128,16 +150,41 @@ export class Writes {
     limit: Limit | undefined,
   ): Promise<Success | undefined> {
     for (const change of changes) if (change.type === "put") checkDataKey(change.key);
+    const result = await this.fenced({ changes, conditions }, limit);
+    return result.type === "committed" ? result : undefined;
+  }
+
+  /** @throws QuorateError `lost` if a lock is not held */
+  async fenced(commit: Commit, limit: Limit | undefined): Promise<Committed> {
     const { guard } = this;
     // During a lock-delay, the servers may still have the entry of a lock that the client has given up.
     if (guard?.isLost() === true) throw lostLock(guard.name);
-    const result = await this.backend.commit({ changes, conditions, place: guard?.place }, limit);
-    if (result.type === "lost") {
-      // Only a commit under a lock can report `lost`, so `guard` is defined.
-      guard!.place.lose();
-      throw lostLock(guard!.name);
-    }
-    return result.type === "committed" ? result : undefined;
+    const result = await this.backend.commit({ ...commit, places: guard?.places }, limit);
+    if (result.type !== "lost") return result;
+    // Only a commit under a lock can report `lost`, so `guard` is defined.
+    for (const place of guard!.places) place.lose();
+    throw lostLock(guard!.name);
+  }
+}
+
+/** @throws QuorateError `refused` if a transaction exceeds a limit. */
+function checkLimits(changes: readonly KeyChange[], conditions: readonly Condition[], locks: number): void {
+  let bytes = conditions.reduce((sum, { key }) => sum + Buffer.byteLength(key), 0);
+  for (const change of changes) {
+    // The cast is safe because a transaction deletes only single keys.
+    const parts = change.type === "put" ? [change.key, change.value] : [change.keys as string];
+    for (const part of parts) bytes += Buffer.byteLength(part);
+  }
+  for (const [count, unit, most] of [
+    [changes.length, "written keys", MOST.keys],
+    [conditions.length + locks, locks === 0 ? "read keys" : "read keys and locks", MOST.keys],
+    [bytes, "bytes", MOST.bytes],
+  ] as const) {
+    if (count <= most) continue;
+    throw new QuorateError(
+      "refused",
+      `the transaction is too large: it has ${count} ${unit}, and the limit is ${most}`,
+    );
   }
 }
 
@@ -150,6 +197,7 @@ class Attempt implements Transaction {
   isCompacted = false;
   private readonly backend: Backend;
   private readonly limit: Limit | undefined;
+  private readonly beforeFirstRead: (key: string) => Promise<void> | undefined;
   private readonly observed = new Map<string, Observed>();
   /** The buffered writes, by key. A value of undefined means that the key is deleted. */
   private readonly written = new Map<string, string | Uint8Array | undefined>();
@@ -159,7 +207,9 @@ class Attempt implements Transaction {
   /** Whether the function has returned, so that a further write would be lost. */
   private isSealed = false;
 
-  constructor(backend: Backend, limit: Limit | undefined) {
+  /** @param beforeFirstRead - Gets the first key that is read. That read waits for its result. */
+  constructor(backend: Backend, limit: Limit | undefined, beforeFirstRead: (key: string) => Promise<void> | undefined) {
+    this.beforeFirstRead = beforeFirstRead;
     this.limit = limit;
     this.backend = backend;
   }
@@ -211,11 +261,22 @@ class Attempt implements Transaction {
 
   private async read(key: string, first: Promise<State> | undefined): Promise<State> {
     try {
+      if (first === undefined) await this.beforeFirstRead(key);
       return await this.backend.read(key, (await first)?.revision, this.limit);
     } catch (error) {
       this.isCompacted ||= hasCode(error, "compacted");
       throw error;
     }
+  }
+
+  /**
+   * Returns the keys that have probably caused a conflict: those that were read and written, or else all that were
+   * read.
+   */
+  contestedKeys(): readonly string[] {
+    const read = [...this.observed.keys()];
+    const updated = read.filter((key) => this.written.has(key));
+    return updated.length > 0 ? updated : read;
   }
 
   conditions(): readonly Condition[] {

@@ -9,6 +9,7 @@ import { testRecipeFaults } from "./suites/recipe-faults.fixture.ts";
 import { testQueues } from "./suites/queues.fixture.ts";
 import { testRecipes } from "./suites/recipes.fixture.ts";
 import { sharedZooKeeper, startZooKeeperEnsemble } from "./suites/servers.fixture.ts";
+import { testSharing } from "./suites/sharing.fixture.ts";
 
 const startZooKeeper = sharedZooKeeper();
 testAcls("ZooKeeper", startZooKeeper);
@@ -17,5 +18,6 @@ testLiveMaps("ZooKeeper", startZooKeeper);
 testLocks("ZooKeeper", startZooKeeper);
 testQueues("ZooKeeper", startZooKeeper);
 testRecipes("ZooKeeper", startZooKeeper);
+testSharing("ZooKeeper", startZooKeeper);
 testEnsemble("ZooKeeper", startZooKeeper);
 testRecipeFaults("ZooKeeper", startZooKeeperEnsemble);

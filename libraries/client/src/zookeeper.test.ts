@@ -11,6 +11,7 @@ import { testLocks } from "./suites/locks.fixture.ts";
 import { testQueues } from "./suites/queues.fixture.ts";
 import { testRecipes } from "./suites/recipes.fixture.ts";
 import { startZooKeeperNode } from "./suites/servers.fixture.ts";
+import { testSharing } from "./suites/sharing.fixture.ts";
 
 testAcls("ZooKeeper on Quorate", startZooKeeperNode);
 testKeys("ZooKeeper on Quorate", startZooKeeperNode);
@@ -18,6 +19,7 @@ testLiveMaps("ZooKeeper on Quorate", startZooKeeperNode);
 testLocks("ZooKeeper on Quorate", startZooKeeperNode);
 testQueues("ZooKeeper on Quorate", startZooKeeperNode);
 testRecipes("ZooKeeper on Quorate", startZooKeeperNode);
+testSharing("ZooKeeper on Quorate", startZooKeeperNode);
 
 test("a key that is not a valid znode path is refused, and the error states the rule", async (t) => {
   const { client } = await startZooKeeperNode(t);

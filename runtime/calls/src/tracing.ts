@@ -37,7 +37,7 @@ interface Tracer {
   ): T;
 }
 
-const REGISTRY = Symbol.for("opentelemetry.js.api.1");
+export const REGISTRY: unique symbol = Symbol.for("opentelemetry.js.api.1");
 
 /** The global object with OpenTelemetry's registry, which exists once the application has registered something. */
 const globals: object & { readonly [REGISTRY]?: { readonly trace?: { getTracer(name: string): Tracer } } } = globalThis;
@@ -98,7 +98,7 @@ function guarded(span: Span): Span {
   };
 }
 
-function quietly(call: () => unknown): void {
+export function quietly(call: () => unknown): void {
   try {
     call();
   } catch {

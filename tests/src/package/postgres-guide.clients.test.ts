@@ -189,14 +189,14 @@ test("quorate jobs and the guide's health check notice a job that has failed, an
   assert.deepEqual(await problems(), []);
   void q.every("report", 2 ** 50, () => assert.fail("no paper"), { value: "web-1" });
   await q.put(
-    "quorate.jobs/forgotten",
+    "__quorate/jobs/v1/definitions/forgotten",
     JSON.stringify({ name: "forgotten", schedule: 60_000, since: Date.now() - 180_000 }),
   );
   await until(async () => (await problems()).join() === "forgotten: overdue,report: failed");
   const listed = await installed.succeeds(`${QUORATE} jobs --endpoints ${url}`);
   assert.match(
     listed,
-    /^forgotten +every 1 min +no run yet .* \(\d+ min \d+ s ago\)\nreport .*1970\S+ +failed +\d+ m?s +web-1 /m,
+    /^forgotten +every 1 min +no run yet .* \(\d+ min \d+ s ago\)\nreport .*1970\S+ +failed +\d+ m?s +web-1 .* no paper$/m,
   );
   let runs = 0;
   void q.every("busy", 50, ({ signal }) => runs++ === 0 || once(signal, "abort"));
@@ -205,7 +205,7 @@ test("quorate jobs and the guide's health check notice a job that has failed, an
     await installed.succeeds(`${QUORATE} jobs busy --endpoints ${url}`),
     /^busy .* succeeded .*\n .* running /m,
   );
-  await installed.succeeds(`${QUORATE} kv del quorate.jobs/forgotten --endpoints ${url}`);
+  await installed.succeeds(`${QUORATE} jobs --retire forgotten --endpoints ${url}`);
   assert.deepEqual(JSON.parse(await installed.succeeds(`${QUORATE} jobs f --json --endpoints ${url}`)), []);
 });
 
@@ -249,8 +249,9 @@ test("an application moves to a cluster with its keys, its schedule and its fenc
   const keys = await cluster.connect().list({ prefix: "" });
   assert.deepEqual(
     keys.map(({ key }) => key),
-    ["flags/a", "once.schedule/last-run", "quorate.jobs/once"],
+    ["flags/a"],
   );
+  assert.equal((await cluster.connect().jobs("once"))[0]?.lastRun?.outcome, "succeeded");
   assert.match((await installed.shell(node("report.ts", url, endpoints))).stderr, /a newer holder has written/);
   await server.sql(blocksOf(GUIDE).at(-1)!.code, "moving");
   await installed.succeeds(node("report.ts", url, endpoints));

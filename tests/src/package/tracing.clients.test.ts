@@ -1,8 +1,10 @@
 /** Tests docs/guides/tracing.md with OpenTelemetry's own SDK. */
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { createRequire } from "node:module";
 import { after, before, beforeEach, test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 
 import { peerFile } from "@quorate/testkit/peers/installed";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
@@ -193,4 +195,40 @@ test("a transaction is a span with its phases and its outcome", async (t) => {
   await assert.rejects(transactions.run(() => Promise.reject(new Error("sold out"))));
   const { status, attributes } = spanNamed("quorate.transaction");
   assert.deepEqual([status.code, attributes["quorate.transaction.outcome"]], [api.SpanStatusCode.ERROR, "aborted"]);
+});
+
+test("a lost lock marks its leader's span, and waits, losses, runs and lateness are measured", async () => {
+  const { MeterProvider, MetricReader } = load("@opentelemetry/sdk-metrics");
+  const reader = new (class extends MetricReader {
+    async onShutdown() {}
+    async onForceFlush() {}
+  })();
+  load("@opentelemetry/api").metrics.setGlobalMeterProvider(new MeterProvider({ readers: [reader] }));
+  await using quiet = connect(cluster.endpoints, { logger: { debug() {}, info() {}, warn() {}, error() {} } });
+  let terms = 0;
+  await quiet.lead("deposed", async ({ signal }) => {
+    if (++terms === 1) await Promise.all([once(signal, "abort"), q.breakLock("deposed")]);
+  });
+  assert.equal(spanNamed("quorate.lead").attributes["error.type"], "lost");
+  await quiet.lock("secret", () => quiet.tryLock("secret", () => {}));
+  const [syncs, stop] = [quiet.schedules("sync"), new AbortController()];
+  await syncs.set("secret", 1);
+  await setTimeout(20);
+  let runs = 0;
+  await syncs.run(() => (++runs === 1 ? assert.fail("no paper") : stop.abort()), { signal: stop.signal });
+
+  const { metrics } = (await reader["collect"]()).resourceMetrics.scopeMetrics[0];
+  const series = metrics.flatMap(({ descriptor, dataPoints }: { descriptor: Span; dataPoints: Span[] }) =>
+    dataPoints.map(({ attributes }) => [descriptor.name, ...Object.values(attributes)].join(" ")),
+  );
+  assert.deepEqual(series.toSorted(), [
+    "quorate.job.lateness sync",
+    "quorate.job.missed sync",
+    "quorate.job.runs sync failed",
+    "quorate.job.runs sync interrupted",
+    "quorate.lock.lost lead",
+    "quorate.lock.wait job true",
+    "quorate.lock.wait lock true",
+    "quorate.lock.wait tryLock false",
+  ]);
 });

@@ -34,8 +34,18 @@ const CLOCKS = `test("each time follows its clock", async () => {
   assert.match(errors.join(), /maxRunMs/);
   await Promise.all([q.close(), other.close()]);
 });`;
+const THOUSANDS = `test("thousands of jobs and stored schedules run in one advance", async () => {
+  fake();
+  const q = connect("memory://thousands"), syncs = q.schedules("sync"), runs = [0, 0];
+  await Promise.all(Array.from({ length: 5000 }, (_, n) => syncs.set(String(n), { cron: "0 4 * * *" })));
+  void syncs.run(({ put }) => put("synced", String(++runs[0])));
+  for (let n = 0; n < 3000; n++) void q.every("job" + n, { cron: "0 5 * * *" }, () => runs[1]++);
+  await advance(48 * 3600000);
+  assert.equal(runs.join(), "10000,6000");
+  await q.close();
+});`;
 const IMPORTS = 'import assert from "node:assert"; import { connect } from "quorate";';
-const WITH_VI = `const fake = () => vi.useFakeTimers({ now: 0 }), advance = (ms) => vi.advanceTimersByTimeAsync(ms); ${GUIDE} ${CLOCKS}`;
+const WITH_VI = `const fake = () => vi.useFakeTimers({ now: 0 }), advance = (ms) => vi.advanceTimersByTimeAsync(ms); ${GUIDE} ${CLOCKS} ${THOUSANDS}`;
 
 const installed = new InstalledPackage();
 before(async () => {
@@ -80,7 +90,7 @@ test("Sinon's fake timers, which also replace performance.now in node:perf_hooks
     `${IMPORTS} import timers from "${TOOLS}/@sinonjs/fake-timers/src/fake-timers-src.js";
     let clock;
     const fake = () => (clock = timers.install()), advance = (ms) => clock.tickAsync(ms), test = (_, run) => run();
-    await ${CLOCKS}`,
+    await ${CLOCKS} clock.uninstall(); await ${THOUSANDS}`,
   );
   await installed.succeeds("node sinon.js");
 });

@@ -47,10 +47,12 @@ async function fill(t: TestContext, release: Release, url: string) {
   await q.lock("invoices", (lock) => lock.put("invoiced", "7"));
   const other = connect(t, release, url);
   const finished = await new Promise<Run>((ran) => void other.every("finished", DECADE_MS, ran, { value: "web-2" }));
-  await until(async () => (await q.get("finished.schedule/last-run"))?.includes('"state":"ended"'));
+  const recordOf = (name: string) =>
+    q.get(release === CURRENT ? `__quorate/jobs/v1/runs/${name}` : `${name}.schedule/last-run`);
+  await until(async () => (await recordOf("finished"))?.includes('"state":"ended"'));
   await other.close();
   void q.every("yearly", YEARLY, () => {});
-  await until(() => q.get("yearly.schedule/last-run"));
+  await until(() => recordOf("yearly"));
   await until(async () => (await q.locks("yearly")).length === 0);
   const held = await Promise.all([
     begin<Lock>((work) => q.lock("held", work, { ...LASTING, value: "web-1" })),
@@ -149,6 +151,9 @@ testOnReleases(
     await until(() => seen.get("") === "60");
     assert.equal((await q.tryLock("leader", () => {})).isAcquired, false);
     await leader.put("still", "leading");
+    // Both releases now compete for each due time.
+    const before = dues.length;
+    await until(() => dues.length > before + 20);
     await old.close();
     await ticked;
     for (const numbers of [tokens, dues])

@@ -171,7 +171,7 @@ test("jobs have their last run and their next due time", async () => {
   await page.keyboard.press("Enter");
   for (const group of ["etcd", "zookeeper"]) {
     for (const hasText of [
-      /billing.invoices every 1 d\s*failed after .* on web-1/,
+      /billing.invoices every 1 d\s*failed after .* on web-1.*no paper/,
       /import.*running for .* on web-1/,
       /report.*none yet\s*1 Jan/,
     ])
@@ -183,8 +183,26 @@ test("jobs have their last run and their next due time", async () => {
   await page.locator("#jobs-etcd tr", { hasText: /import.*was interrupted/ }).waitFor();
   // This is what an instance leaves that has died during a run: the run is claimed, and nobody holds the job's lock.
   const abandoned = { due: 0, missed: 0, state: "claimed", id: "1", startedAt: 0, instance: "web-2" };
-  await etcd.put("billing/invoices.schedule/last-run", JSON.stringify(abandoned));
+  await etcd.put("__quorate/jobs/v1/runs/billing%2Finvoices", JSON.stringify(abandoned));
   await page.locator("#jobs-etcd tr", { hasText: /billing.invoices.*was interrupted.*web-2/ }).waitFor();
+
+  for (const [group, q] of Object.entries({ etcd, zookeeper })) {
+    const [syncs, section] = [q.schedules("sync"), page.locator(`#jobs-${group}`)];
+    await Promise.all(
+      Array.from({ length: 80 }, (_, n) => syncs.set(`t${n}`, 3_600_000).then(() => syncs.pause(`t${n}`))),
+    );
+    await section.getByRole("button", { name: "sync" }).click();
+    const rows = section.locator("tr", { hasText: /sync.t\d+ every 1 h.*paused/ });
+    await rows.first().waitFor();
+    const firstPage = new Set(await rows.allTextContents());
+    await checkLooks("schedules");
+    await section.getByRole("button", { name: "Next" }).click();
+    await section.getByText("Page 2").waitFor();
+    await rows.first().waitFor();
+    assert.equal(new Set(await rows.allTextContents()).intersection(firstPage).size, 0);
+    await section.getByRole("button", { name: "Back to all jobs" }).click();
+    await section.locator("tr", { hasText: "report" }).waitFor();
+  }
 });
 
 test("locks have their holders and waiters by name, and the charts have axes", async (t) => {

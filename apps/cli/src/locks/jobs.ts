@@ -1,6 +1,6 @@
 /** `quorate jobs`. */
 
-import { connect, type JobStatus } from "@quorate/client";
+import { connect, type JobStatus, type Quorate, QuorateError } from "@quorate/client";
 import { scheduleText } from "@quorate/client/jobs";
 
 import { type ClientFlags, targetOf } from "../cluster/target.ts";
@@ -10,24 +10,31 @@ import type { Terminal } from "../terminal/terminal.ts";
 import { duration } from "../terminal/units.ts";
 import { TIMEOUT_MS } from "./named-lock.ts";
 
-const COLUMNS = ["JOB", "SCHEDULE", "LAST DUE", "OUTCOME", "DURATION", "INSTANCE", "NEXT DUE"].map((title) => ({
-  title,
-}));
+const COLUMNS = ["JOB", "SCHEDULE", "LAST DUE", "OUTCOME", "DURATION", "INSTANCE", "NEXT DUE", "ERROR"].map(
+  (title) => ({ title }),
+);
 
 export async function listJobs(prefix: string = "", flags: ClientFlags, terminal: Terminal): Promise<ExitStatus> {
-  const { protocol, url, options } = targetOf(flags);
-  if (protocol === "chubby") throw new CliError({ code: "usage", reason: "Chubby has no scheduled jobs" });
-  const q = connect(url, { ...options, timeoutMs: TIMEOUT_MS });
-  let jobs: readonly JobStatus[];
-  try {
-    jobs = await q.jobs({ prefix });
-  } finally {
-    await q.close();
-  }
+  await using q = clientFor(flags);
+  const jobs = await q.jobs({ prefix });
   terminal.write(
     flags.json === true ? `${JSON.stringify(jobs)}\n` : table(COLUMNS, jobs.flatMap(rowsOf), terminal.paint),
   );
   return EXIT.fine;
+}
+
+export async function retireJob(name: string, flags: ClientFlags, terminal: Terminal): Promise<ExitStatus> {
+  if (name === "") throw new CliError({ code: "usage", reason: "--retire needs the name of a job" });
+  await using q = clientFor(flags);
+  if (!(await q.retireJob(name))) throw new QuorateError("refused", `no job of every has the name ${printable(name)}`);
+  terminal.write(`${printable(name)} was retired\n`);
+  return EXIT.fine;
+}
+
+function clientFor(flags: ClientFlags): Quorate {
+  const { protocol, url, options } = targetOf(flags);
+  if (protocol === "chubby") throw new CliError({ code: "usage", reason: "Chubby has no scheduled jobs" });
+  return connect(url, { ...options, timeoutMs: TIMEOUT_MS });
 }
 
 /** Returns a row with the job's last run, and a second one if a run is in progress. */
@@ -42,11 +49,17 @@ function rowsOf({ name, schedule, nextDue, lastRun, running }: JobStatus): reado
     const { due, startedAt, instance } = running;
     runs.push([timeOf(due), "running", duration(Math.max(0, Date.now() - startedAt)), printable(instance)]);
   }
-  const lateMs = Date.now() - nextDue;
-  const next: Cell =
-    lateMs < 1000 ? timeOf(nextDue) : { text: `${timeOf(nextDue)} (${duration(lateMs)} ago)`, colour: "red" };
   const [first = ["", "no run yet", "", ""], second] = runs;
-  return [[printable(name), scheduleText(schedule), ...first, next], ...(second ? [["", "", ...second]] : [])];
+  return [
+    [printable(name), scheduleText(schedule), ...first, nextCell(nextDue), printable(lastRun?.error ?? "")],
+    ...(second ? [["", "", ...second]] : []),
+  ];
+}
+
+function nextCell(nextDue: number): Cell {
+  if (nextDue === Infinity) return "paused";
+  const lateMs = Date.now() - nextDue;
+  return lateMs < 1000 ? timeOf(nextDue) : { text: `${timeOf(nextDue)} (${duration(lateMs)} ago)`, colour: "red" };
 }
 
 function timeOf(ms: number): string {

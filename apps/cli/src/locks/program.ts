@@ -29,14 +29,20 @@ Examples:
     root.command("jobs [prefix]").description("list scheduled jobs with their last run and their next due time"),
     "node addresses, host:port,…: etcd ports, or prefixed with zookeeper://; or postgres://…",
   )
+    .option("--retire <name>", "forget a job that no instance schedules any more, in place of listing")
     .addHelpText(
       "after",
       `
 Examples:
   quorate jobs
+  quorate jobs --retire report
   quorate jobs --endpoints postgres://app@db1/shop --json`,
     )
-    .action(async (prefix, flags) => onEnd(await (await import("./jobs.ts")).listJobs(prefix, flags, terminal)));
+    .action(async (prefix, flags) => {
+      const { listJobs, retireJob } = await import("./jobs.ts");
+      const { retire } = flags;
+      onEnd(await (retire === undefined ? listJobs(prefix, flags, terminal) : retireJob(retire, flags, terminal)));
+    });
   addFile(root, terminal, onEnd);
 }
 

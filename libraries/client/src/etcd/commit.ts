@@ -2,9 +2,9 @@
 
 import type { Limit } from "@quorate/calls";
 import { binaryOf, prefixEnd } from "@quorate/etcd/wire";
-import { RESERVED } from "@quorate/kernel/lock-queue";
 
 import { bytesOfValue } from "../keys.ts";
+import { OWN_KEYS } from "../own-keys.ts";
 import type { Commit, Committed, KeyChange } from "../backend.ts";
 import type { Endpoints } from "./endpoints.ts";
 import { rangeOf } from "./messages.ts";
@@ -12,18 +12,18 @@ import { binaryKey, type Comparison, type Operation, TXN } from "./txn.ts";
 
 export async function commit(
   endpoints: Endpoints,
-  { changes, conditions = [], place }: Commit,
+  { changes, conditions = [], places = [] }: Commit,
   limit: Limit | undefined,
 ): Promise<Committed> {
   const compare = conditions.map(({ key, revision }): Comparison => ({ key: binaryKey(key), is: "at", revision }));
   // A holder's entry has not changed since it was created, at the revision that is its token.
-  if (place !== undefined) compare.push({ key: place.id, is: "at", revision: place.token });
-  // On failure, read the entry, so that we can tell a lost lock from a conflict.
-  const failure: Operation[] = place === undefined ? [] : [{ type: "get", key: place.id }];
+  for (const { id, token } of places) compare.push({ key: id, is: "at", revision: token });
+  // On failure, read the entries, so that we can tell a lost lock from a conflict.
+  const failure = places.map(({ id }): Operation => ({ type: "get", key: id }));
   const txn = { compare, success: changes.flatMap(operationsOf), failure };
   const { revision, succeeded, results } = await endpoints.call(TXN, txn, { limit });
   if (succeeded) return { type: "committed", revision, deleted: results.reduce((sum, { count }) => sum + count, 0) };
-  return { type: place === undefined || results[0]?.revision === place.token ? "conflict" : "lost" };
+  return { type: places.every(({ token }, index) => results[index]?.revision === token) ? "conflict" : "lost" };
 }
 
 function operationsOf(change: KeyChange): readonly Operation[] {
@@ -33,12 +33,12 @@ function operationsOf(change: KeyChange): readonly Operation[] {
   const range = rangeOf(change.keys);
   const all = { type: "delete", key: binaryOf(range.key), rangeEnd: binaryOf(range.rangeEnd) } as const;
   if (typeof change.keys === "string") return [all];
-  const [{ prefix }, reserved] = [change.keys, `${RESERVED}/`];
-  if (prefix.startsWith(reserved)) return [];
-  if (!reserved.startsWith(prefix)) return [all];
-  // A short prefix, such as the empty one, includes the locks. Delete what lies before and after them.
+  const { prefix } = change.keys;
+  if (prefix.startsWith(OWN_KEYS)) return [];
+  if (!OWN_KEYS.startsWith(prefix)) return [all];
+  // A short prefix, such as the empty one, includes the client's own keys. Delete what lies before and after them.
   return [
-    { ...all, rangeEnd: reserved },
-    { ...all, key: prefixEnd(reserved) },
+    { ...all, rangeEnd: OWN_KEYS },
+    { ...all, key: prefixEnd(OWN_KEYS) },
   ];
 }

@@ -4,7 +4,8 @@ import { checkTimeout } from "@quorate/calls";
 import type { Dial } from "@quorate/grpc/client";
 import { checkLogger, consoleLog, type Log } from "@quorate/net/log";
 
-import { Quorate, TIMEOUT_MS } from "../quorate.ts";
+import { TIMEOUT_MS } from "../connect.ts";
+import { Quorate } from "../quorate.ts";
 import { Etcd } from "./etcd.ts";
 
 /**

@@ -44,7 +44,7 @@ test("an assertion that fails in a job fails the simulation", async () => {
   await assert.rejects(run, /no paper/);
 });
 
-test("background activities log an outage soon, once a minute, and its end", () =>
+test("a client logs an outage soon, once a minute for all its activities, and its end", () =>
   simulate(CALM, async ({ cluster }) => {
     const logger = new RecordingLogger();
     const q = cluster.connect({ logger });
@@ -53,22 +53,19 @@ test("background activities log an outage soon, once a minute, and its end", () 
       q.lead("mailer", ({ signal }) => once(signal, "abort")),
     ]);
     await Promise.all([q.live("limits/"), q.register("web", "a:80"), pause(3000)]);
-    const count = (text: string): number => logger.lines.filter((line) => line.startsWith(`warn: ${text}`)).length;
+    const lines = (): string[] => logger.lines.map((line) => line.replace(/[,:] (and keeps|it was).*/, ""));
+    const [outage, loss] = [
+      "warn: the client cannot reach the server",
+      "warn: the lock mailer was lost while its work ran",
+    ];
     assert.deepEqual(logger.lines, []);
     cluster.crash("n1");
     await pause(4500);
-    assert.deepEqual([count("the job report cannot reach"), count("the election mailer cannot reach")], [1, 1]);
+    assert.deepEqual(lines(), [outage]);
     await pause(90_000);
     cluster.restart("n1");
     await pause(20_000);
-    for (const activity of [
-      "the job report",
-      "the election mailer",
-      'the live map of "limits/"',
-      "the registration under web",
-    ]) {
-      assert.deepEqual([count(`${activity} cannot reach`), count(`${activity} has reached`)], [2, 1], activity);
-    }
+    assert.deepEqual(lines(), [outage, loss, outage, "warn: the client has reached the server again"]);
     await Promise.all([q.close(), ended]);
   }));
 
@@ -145,6 +142,7 @@ test("a job takes turns with an earlier release, whose records have no outcome",
   simulate(CALM, async ({ cluster }) => {
     await using q = cluster.connect({ logger: new RecordingLogger() });
     const key = "report.schedule/last-run";
+    await q.put(key, JSON.stringify({ due: ORIGIN - 10_000, missed: 0, state: "ended" }));
     const second = (time: number | undefined): number | undefined => time && (time - ORIGIN) / 1000;
     const runs: unknown[] = [];
     /** The earlier release knows only these fields, and drops all others when it claims a run. */

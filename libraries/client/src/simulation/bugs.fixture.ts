@@ -99,7 +99,7 @@ export const BUGS: readonly PastBug[] = [
   },
   {
     sentence: "a scheduled run begins although its leader was replaced during a pause",
-    edit: ["every.js", "!holder.isHeld()", "false"],
+    edit: ["jobs/job.js", "!holder.isHeld()", "false"],
     recipe: "every",
     symptom: /work began under/,
   },
@@ -111,9 +111,63 @@ export const BUGS: readonly PastBug[] = [
   },
   {
     sentence: "a run that close has cut off is recorded as a success",
-    edit: ["every.js", '"interrupted" : "succeeded"', '"succeeded" : "succeeded"'],
+    edit: ["jobs/run.js", '"interrupted" : "succeeded"', '"succeeded" : "succeeded"'],
     recipe: "deploying",
     symptom: /is reported as succeeded/,
+  },
+  {
+    sentence: "a write under two locks is fenced by only one",
+    edit: ["writes.js", "places: guard?.places }", "places: guard?.places.slice(0, 1) }"],
+    recipe: "transferring",
+    symptom: /money was made or lost/,
+  },
+  {
+    sentence: "several locks are taken in the order of their names in the call",
+    edit: ["lock.js", "name.toWellFormed()))].toSorted()", "name.toWellFormed()))]"],
+    recipe: "transferring",
+    symptom: /never became true that every host has had its turn/,
+  },
+  {
+    sentence: "the owner of an item holds no lock that its successor needs",
+    edit: ["shares/share.js", "name: `${name}/${item}`", "name: `${name}/${item}/${Math.random()}`"],
+    recipe: "dividing",
+    symptom: /has a new holder|work began under|began before/,
+  },
+  {
+    sentence: "an instance never gives up its excess",
+    edit: ["shares/division.js", "settling.isOver = true;", ""],
+    recipe: "dividing",
+    symptom: /never became true that the shares are even/,
+  },
+  {
+    sentence: "an item whose function has ended is not started again",
+    edit: ["shares/share.js", "await pause(pauseMs,", "await pause(1e9,"],
+    recipe: "dividing",
+    symptom: /never became true that the shares are even/,
+  },
+  {
+    sentence: "a due time that was claimed is still owed",
+    edit: ["jobs/due.js", 'last.state === "returned" ? last.due', 'last.state !== "ended" ? last.due'],
+    recipe: "scheduling",
+    symptom: /ran for \d+ after|neither run nor reported/,
+  },
+  {
+    sentence: "a run is claimed although its schedule has just been paused",
+    edit: ["jobs/job-keys.js", "holder !== undefined && this.isStored", "false"],
+    recipe: "scheduling",
+    symptom: /was claimed after its pause/,
+  },
+  {
+    sentence: "due times that have passed during an outage are not counted",
+    edit: ["jobs/due.js", "1 + times.countBetween(first, due)", "0"],
+    recipe: "scheduling",
+    symptom: /neither run nor reported/,
+  },
+  {
+    sentence: "an instance runs more schedules at once than it may",
+    edit: ["jobs/slots.js", "this.free > 0", "this.free >= 0"],
+    recipe: "scheduling",
+    symptom: /more runs at once/,
   },
   {
     sentence: "a live map changes after it was closed",

@@ -5,8 +5,9 @@ import assert from "node:assert/strict";
 import { pause } from "@quorate/calls";
 import type { TestContext } from "quorate/testing";
 
-import type { LiveMap, Lock, Quorate, Run } from "../index.ts";
+import type { LiveMap, Lock, Locks, Quorate, Run } from "../index.ts";
 import { deploying } from "./deployments.fixture.ts";
+import { dividing, scheduling } from "./divided-work.fixture.ts";
 import { Holders, type LockCall } from "./holders.fixture.ts";
 import {
   allReleased,
@@ -23,10 +24,20 @@ import {
 } from "./scenario.fixture.ts";
 import { breaking, sharing } from "./shared-lease.fixture.ts";
 
-export const RECIPES = { lock, semaphore, sharing, breaking, lead, every, deploying, register, live } satisfies Record<
-  string,
-  Scenario
->;
+export const RECIPES = {
+  lock,
+  semaphore,
+  sharing,
+  breaking,
+  lead,
+  every,
+  deploying,
+  dividing,
+  scheduling,
+  transferring,
+  register,
+  live,
+} satisfies Record<string, Scenario>;
 
 /** Hosts number their orders under a lock. They read the counter without a transaction, so only fencing protects it. */
 async function lock(context: TestContext): Promise<void> {
@@ -50,6 +61,35 @@ async function lock(context: TestContext): Promise<void> {
       (held) => takeNumber(q, held).catch(tolerate),
     );
   });
+}
+
+/** Hosts move money between three accounts, under both accounts' locks, which they name in any order. */
+async function transferring(context: TestContext): Promise<void> {
+  const names = ["a", "b", "c"];
+  const balance = async (q: Quorate, name: string): Promise<number> => Number((await q.get(`balances/${name}`)) ?? 0);
+  const operator = context.cluster.connect();
+  for (let n = 0; n < 6; n++) void idle(4000).then(() => operator.breakLock(pick(...names)).catch(tolerate));
+  await takeTurns(context, new Holders(), async (q) => {
+    const from = pick(...names);
+    const to = pick(...names.filter((name) => name !== from));
+    // The balances are read outside the transaction, so only fencing protects them.
+    const transfer = async (locks: Locks): Promise<boolean> => {
+      const [had, got] = [await balance(q, from), await balance(q, to)];
+      await idle(pick(5, 400));
+      await locks.txn((tx) => (tx.put(`balances/${from}`, String(had - 1)), tx.put(`balances/${to}`, String(got + 1))));
+      return true;
+    };
+    let hasSucceeded = false;
+    for (let n = 0; n < 4; n++)
+      hasSucceeded = (await q.lock([from, to], transfer, { ttlMs: TTL_MS }).catch(tolerate)) ?? false;
+    return hasSucceeded;
+  });
+  const balances = await persist(() => operator.list({ prefix: "balances/" }));
+  assert.equal(
+    balances.reduce((sum, { value }) => sum + Number(value), 0),
+    0,
+    "money was made or lost",
+  );
 }
 
 /** Hosts share three permits, and each asks for several at once. */
@@ -138,7 +178,7 @@ async function every(context: TestContext): Promise<void> {
   const reader = context.cluster.connect();
   let claimedMs = 0;
   await eventually("the last run can be read", async () => {
-    claimedMs = JSON.parse((await reader.get("cleanup.schedule/last-run")) ?? '{"due":0}').due;
+    claimedMs = JSON.parse((await reader.get("__quorate/jobs/v1/runs/cleanup")) ?? '{"due":0}').due;
     return true;
   });
   await pause(Math.max(0, claimedMs - Date.now()));

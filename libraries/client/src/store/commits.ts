@@ -3,9 +3,9 @@
  * transaction waits for the disk and the standby, so a few thousand at once would otherwise run out of time. Each write
  * still gets its own revision and result.
  *
- * A write is sent at once if no other is under way. Those that come up meanwhile form the next batch. A batch is tried
- * only once, because each of its writes has its own signal and timeout. If it was certainly not executed, they go on
- * separately.
+ * The writes of one step are sent at once if no others are under way. Those that come up meanwhile form the next batch.
+ * A batch is tried only once, because each of its writes has its own signal and timeout. If it was certainly not
+ * executed, they go on separately.
  */
 
 import { atMost, detached, type Limit, QuorateError, requestMs, waitFor } from "@quorate/calls";
@@ -49,12 +49,12 @@ export class Commits {
         deadline: performance.now() + requestMs(this.timeoutMs, limit),
         resolve,
       });
-      if (!this.isSending) void detached(() => this.sendAll());
+      if (!this.isSending) detached(() => queueMicrotask(() => void this.sendAll()));
+      this.isSending = true;
     });
   }
 
   private async sendAll(): Promise<void> {
-    this.isSending = true;
     for (let batch = this.take(); batch.length > 0; batch = this.take()) {
       const results = batch.length === 1 ? [this.sendAlone(batch[0]!)] : this.sendTogether(batch);
       for (const [index, { resolve }] of batch.entries()) resolve(results[index]!);

@@ -16,9 +16,11 @@ import {
   type NewEntry,
   type Operation,
   type Operations,
+  type Page,
   type QueueAnswer,
   type QueueRequest,
   type Range,
+  type Read,
   type RequestOf,
   type Row,
   type Store,
@@ -69,6 +71,8 @@ export class MemoryStore implements Store {
   ): Promise<AnswerOf<Name>> {
     if (this.callsInTurn++ === 0)
       this.nextTurn = new Promise((resolve) => setImmediate(() => resolve((this.callsInTurn = 0))));
+    // A test may be advancing fake timers. This timer keeps them from skipping ahead while our callers wait.
+    if (this.callsInTurn === CALLS_PER_TURN) globalThis.setTimeout(() => {}, 0);
     if (this.callsInTurn > CALLS_PER_TURN) await this.nextTurn;
     const send = async (): Promise<AnswerOf<Name>> => {
       if (this.isClosed) throw closed();
@@ -105,7 +109,13 @@ class Memory implements Operations {
   private readonly entries = new Map<string, Entry>();
   private readonly queues = new Map<Hex, Entry[]>();
 
-  read({ revision = this.revision, ...range }: RequestOf<"read">): AnswerOf<"read"> {
+  reads(reads: readonly Read[]): AnswerOf<"reads"> {
+    return reads.map((read) =>
+      read.type === "keys" ? this.read(read, read.revision) : this.changes(read, read.after),
+    );
+  }
+
+  private read(range: Range, revision = this.revision): Page | "compacted" {
     const replaced = this.since(revision)?.flatMap(({ old }) =>
       old !== undefined && isIn(range, old[0]) ? [old] : [],
     );
@@ -114,7 +124,7 @@ class Memory implements Operations {
     return { revision, rows: rows.toSorted(byKey), next: null };
   }
 
-  changes({ after = this.revision, ...range }: RequestOf<"changes">): AnswerOf<"changes"> {
+  private changes(range: Range, after = this.revision): Page | "compacted" {
     const rows = this.since(after)?.flatMap(({ row }) => (isIn(range, row[0]) ? [row] : []));
     return rows === undefined ? "compacted" : { revision: this.revision, rows, next: null };
   }
@@ -173,9 +183,8 @@ class Memory implements Operations {
     for (const id of this.keyLeases.keys()) if (this.valid(id) === undefined) this.revoke({ id });
   }
 
-  private apply({ changes, conditions, holder, owner }: StoreCommit): Committed {
-    const needed = holder ?? owner;
-    if (needed !== undefined && this.valid(needed) === undefined) return { type: "lost" };
+  private apply({ changes, conditions, holders, owner }: StoreCommit): Committed {
+    if ([...holders, owner].some((id) => id !== undefined && this.valid(id) === undefined)) return { type: "lost" };
     if (conditions.some(({ key, revision }) => (this.keys.get(key)?.row[2] ?? 0) !== revision))
       return { type: "conflict" };
     const writes = changes.flatMap((change): (readonly [Hex, Hex | null])[] =>

@@ -105,6 +105,20 @@ const KEYS = [
     END`,
   ),
   define(
+    "Answers several reads of keys or changes, until the answers have filled a page.",
+    "reads(request jsonb) RETURNS json",
+    `DECLARE item jsonb; answer text; answers text[] := '{}'; digits int := 0;
+    BEGIN
+      FOR item IN SELECT jsonb_array_elements(request) LOOP
+        answer := CASE item->>'type' WHEN 'keys' THEN read(item) ELSE changes(item) END;
+        answers := array_append(answers, answer);
+        digits := digits + length(answer);
+        EXIT WHEN digits >= ${2 * PAGE.bytes};
+      END LOOP;
+      RETURN '[' || array_to_string(answers, ',') || ']';
+    END`,
+  ),
+  define(
     `Lists the keys that have changed. Without a list, each watch reads for itself. There is none after a gap, because each watch has to
     check its own revision, and none from 500 changes on, so that a large write is not sent to every client.`,
     "touched(request jsonb) RETURNS json",
@@ -138,7 +152,7 @@ const KEYS = [
     END`,
   ),
   define(
-    "Applies changes as one revision, if their conditions hold.",
+    "Applies changes as one revision, if their conditions hold. Up to version 2, a request names only one holder.",
     "commit(request jsonb) RETURNS json",
     `DECLARE
       latest bigint; owned_by uuid := request->>'owner'; needed uuid := coalesce((request->>'holder')::uuid, owned_by);
@@ -146,6 +160,9 @@ const KEYS = [
     BEGIN
       SELECT revision INTO STRICT latest FROM head FOR UPDATE;
       IF needed IS NOT NULL AND NOT pin(needed) THEN RETURN '{"type":"lost"}'; END IF;
+      FOR i IN 0 .. coalesce(jsonb_array_length(request->'holders'), 0) - 1 LOOP
+        IF NOT pin((request->'holders'->>i)::uuid) THEN RETURN '{"type":"lost"}'; END IF;
+      END LOOP;
       IF EXISTS (SELECT FROM jsonb_array_elements(request->'conditions') AS c
         WHERE (c->>'revision')::bigint <> coalesce((SELECT revision FROM keys WHERE key = decode(c->>'key', 'hex')), 0))
       THEN RETURN '{"type":"conflict"}'; END IF;
@@ -460,6 +477,7 @@ const ENTRY_POINTS = [
         RETURN NULL;
       END IF;
       CASE operation
+        WHEN 'reads' THEN RETURN reads(request);
         WHEN 'read' THEN RETURN read(request);
         WHEN 'changes' THEN RETURN changes(request);
         WHEN 'touched' THEN RETURN touched(request);

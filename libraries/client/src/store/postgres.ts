@@ -10,8 +10,7 @@ import type { AnswerOf, Operation, RequestOf, Store, StoreOptions } from "./stor
 
 /** Decides whether an operation is sent again after it got no answer. */
 const EFFECTS: Readonly<Record<Operation, RunOptions["effect"]>> = {
-  read: "none",
-  changes: "none",
+  reads: "none",
   touched: "none",
   locks: "none",
   lease: "idempotent",

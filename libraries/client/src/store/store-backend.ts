@@ -3,6 +3,7 @@
 import { atMost, hasCode, type Limit, pause, QuorateError } from "@quorate/calls";
 
 import { type Entry, bytesOfValue, type Keys, textOf } from "../keys.ts";
+import { OWN_KEYS } from "../own-keys.ts";
 import { type LockStatus, type Place, RELEASE_MS, statusOf } from "../queue.ts";
 import type {
   Backend,
@@ -22,6 +23,7 @@ import { keepProcessRunning, orAborted } from "../signals.ts";
 import type { OutageLog } from "../outage-log.ts";
 import { lostLease } from "../validity.ts";
 import { Commits } from "./commits.ts";
+import { Reads } from "./reads.ts";
 import {
   checkSize,
   hexOf,
@@ -29,9 +31,11 @@ import {
   MAX_LOCK_VALUE_BYTES,
   MAX_WRITE_BYTES,
   type Page,
+  type Range,
   rangeOf,
   type Row,
   type Store,
+  type StoreCommit,
   type StoreOptions,
   textOfHex,
 } from "./store.ts";
@@ -44,6 +48,7 @@ export class StoreBackend implements Backend {
   readonly hasSnapshots = true;
   private readonly store: Store;
   private readonly watches: Watches;
+  private readonly reads: Reads;
   private readonly commits: Commits;
   private readonly sync: Sync;
   /** The revocations of leases that are under way. `close` waits for them. */
@@ -52,6 +57,7 @@ export class StoreBackend implements Backend {
   constructor(store: Store, timeoutMs: number) {
     this.store = store;
     this.watches = new Watches(store);
+    this.reads = new Reads(store, timeoutMs);
     this.commits = new Commits(store, timeoutMs);
     this.sync = new Sync(store, this.watches, timeoutMs);
   }
@@ -61,7 +67,7 @@ export class StoreBackend implements Backend {
   }
 
   /** @param owner - The lease with which the keys disappear. */
-  async commit({ changes, conditions = [], place }: Commit, limit?: Limit, owner?: string): Promise<Committed> {
+  async commit({ changes, conditions = [], places = [] }: Commit, limit?: Limit, owner?: string): Promise<Committed> {
     let bytes = 0;
     for (const change of changes) {
       if (change.type !== "put") continue;
@@ -70,11 +76,11 @@ export class StoreBackend implements Backend {
     }
     checkSize("the write", bytes, MAX_WRITE_BYTES);
     const request = {
-      changes: changes.map((each) =>
-        each.type === "put" ? { key: hexOf(each.key), value: hexOf(each.value) } : rangeOf(each.keys),
+      changes: changes.flatMap((each): StoreCommit["changes"] =>
+        each.type === "put" ? [{ key: hexOf(each.key), value: hexOf(each.value) }] : rangesToDelete(each.keys),
       ),
       conditions: conditions.map(({ key, revision }) => ({ key: hexOf(key), revision })),
-      holder: place?.id,
+      holders: places.map(({ id }) => id),
       owner,
     };
     const result = await this.commits.add(request, bytes, limit);
@@ -145,7 +151,9 @@ export class StoreBackend implements Backend {
       let page: Page;
       try {
         const limit = hasBegun ? undefined : options.limit;
-        page = pageOf(await orAborted(this.store.call("changes", request, { signal, isBackground, limit }), signal));
+        page = pageOf(
+          await orAborted(this.reads.add({ ...request, type: "changes" }, { signal, isBackground, limit }), signal),
+        );
       } catch (error) {
         if (isOver()) return;
         if (!hasBegun || !(error instanceof QuorateError) || error.code !== "unavailable") throw error;
@@ -209,7 +217,7 @@ export class StoreBackend implements Backend {
   private async readPages(keys: Keys, revision: number | undefined, options: StoreOptions): Promise<State> {
     const entries: Entry[] = [];
     for (const request = { ...rangeOf(keys), revision }; ;) {
-      const page = pageOf(await this.store.call("read", request, options));
+      const page = pageOf(await this.reads.add({ ...request, type: "keys" }, options));
       // The cast is safe because a read returns no deletions.
       for (const row of page.rows) entries.push(changeOf(row) as Entry);
       if (page.next === null) return { revision: page.revision, entries };
@@ -226,6 +234,18 @@ export class StoreBackend implements Backend {
     await revoked;
     this.revoking.delete(revoked);
   }
+}
+
+/** Returns the ranges of a deletion. One by prefix leaves out the client's own keys. */
+function rangesToDelete(keys: Keys): readonly Range[] {
+  const [all, own] = [rangeOf(keys), rangeOf({ prefix: OWN_KEYS })];
+  if (typeof keys === "string") return [all];
+  if (keys.prefix.startsWith(OWN_KEYS)) return [];
+  if (!OWN_KEYS.startsWith(keys.prefix)) return [all];
+  return [
+    { ...all, to: own.from },
+    { ...all, from: own.to },
+  ];
 }
 
 function pageOf(answer: Page | "compacted"): Page {

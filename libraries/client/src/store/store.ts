@@ -93,8 +93,8 @@ export interface StoreCommit {
   /** Each change sets a key, or deletes a range. */
   readonly changes: readonly ({ readonly key: Hex; readonly value: Hex } | Range)[];
   readonly conditions: readonly { readonly key: Hex; readonly revision: number }[];
-  /** An entry that must hold its lock. */
-  readonly holder: string | undefined;
+  /** The entries that must hold their locks. */
+  readonly holders: readonly string[];
   /** A lease that must be valid, and with which the keys disappear. */
   readonly owner: string | undefined;
 }
@@ -107,15 +107,19 @@ interface StoredEntry extends Mode {
   readonly isBroken: boolean;
 }
 
-/**
- * A missing `revision` or `after` stands for the current revision. `compacted` means that the store does not have the
- * given one.
- */
-export interface Operations {
+/** A missing `revision` or `after` stands for the current revision. */
+export type Read =
   /** Reads keys in their order, as they were at a revision. */
-  read(request: Range & { readonly revision: number | undefined }): Page | "compacted";
+  | (Range & { readonly type: "keys"; readonly revision: number | undefined })
   /** Reads the changes after a revision, in their order. */
-  changes(request: Range & { readonly after: number | undefined }): Page | "compacted";
+  | (Range & { readonly type: "changes"; readonly after: number | undefined });
+
+export interface Operations {
+  /**
+   * Answers reads in their order. If the answers get long, it stops early, but not before the first. `compacted` means
+   * that the store does not have the read's revision.
+   */
+  reads(request: readonly Read[]): readonly (Page | "compacted")[];
   /**
    * Lists the keys that have changed after a revision. `keys` is null if there are many, or if the store cannot tell.
    */

@@ -10,6 +10,7 @@ import { testLocks } from "../suites/locks.fixture.ts";
 import { testQueues } from "../suites/queues.fixture.ts";
 import { testRecipes } from "../suites/recipes.fixture.ts";
 import type { Server, StartServer } from "../suites/servers.fixture.ts";
+import { testSharing } from "../suites/sharing.fixture.ts";
 import { testWatches } from "../suites/watches.fixture.ts";
 
 const CASES: Readonly<Record<string, (server: Server) => Promise<void>>> = {
@@ -39,6 +40,7 @@ const CASES: Readonly<Record<string, (server: Server) => Promise<void>>> = {
     for (const call of [
       () => q.txn((tx) => (tx.put("a", "1"), tx.put(`${longest}x`, "1"))),
       () => q.txn((tx) => (tx.put("a", half), tx.put("b", half))),
+      () => q.put("a", half + half),
       () => q.lock(`${longest}x`, () => {}),
       () => q.lock("a", () => {}, { value: half }),
     ]) {
@@ -69,7 +71,8 @@ const CASES: Readonly<Record<string, (server: Server) => Promise<void>>> = {
     const sizes = new Set<number>();
     const live = await client().live("big/", () => sizes.add(live.size));
     const changes = await q.watch({ prefix: "big/" });
-    await q.txn((tx) => keys.forEach((key) => tx.put(key, "v")));
+    for (let at = 0; at < keys.length; at += 100)
+      await q.txn((tx) => keys.slice(at, at + 100).forEach((key) => tx.put(key, "v")));
     assert.deepEqual(
       (await q.list({ prefix: "big/" })).map(({ key }) => key),
       keys,
@@ -77,7 +80,7 @@ const CASES: Readonly<Record<string, (server: Server) => Promise<void>>> = {
     assert.equal(await q.delete({ prefix: "big/" }), keys.length);
     for (const key of [...keys, ...keys]) assert.equal((await changes.next()).value.key, key);
     await until(() => sizes.has(0));
-    assert.deepEqual([...sizes], [keys.length, 0]);
+    assert.deepEqual([...sizes], [...Array.from({ length: 45 }, (_, n) => 100 * (n + 1)), 0]);
   },
 
   async "a watch cannot begin at a revision that does not exist yet"({ client }) {
@@ -117,6 +120,6 @@ const CASES: Readonly<Record<string, (server: Server) => Promise<void>>> = {
 /** @param server - The server's name, used in the test titles. */
 export function testStore(server: string, start: StartServer, canBeDown: boolean = true): void {
   testKeys(server, start, canBeDown);
-  for (const suite of [testWatches, testLocks, testQueues, testRecipes]) suite(server, start);
+  for (const suite of [testWatches, testLocks, testQueues, testRecipes, testSharing]) suite(server, start);
   for (const [title, run] of Object.entries(CASES)) test(`${server}: ${title}`, async (t) => run(await start(t)));
 }

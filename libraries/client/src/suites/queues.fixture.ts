@@ -6,7 +6,8 @@ import { test } from "node:test";
 
 import { until } from "@quorate/testkit/wait";
 
-import type { Lock } from "../index.ts";
+import type { Lock, Locks, Transaction } from "../index.ts";
+import { RecordingLogger } from "./logger.fixture.ts";
 import type { Server, StartServer } from "./servers.fixture.ts";
 
 const numbers = (length: number): readonly number[] => Array.from({ length }, (_, n) => n);
@@ -21,6 +22,92 @@ const CASES: Readonly<Record<string, (server: Server) => Promise<void>>> = {
     assert.deepEqual([status?.holders.length, status?.waiting], [1, 0]);
     const keys = await q.lock("workers", async () => (await q.list({ prefix: "workers" })).map(({ key }) => key));
     assert.deepEqual(keys, ["workers/ada", "workers/last"]);
+  },
+
+  async "several locks are taken in any order without a deadlock, and fence their writes together"({ client }) {
+    const [q, other] = [client({ logger: new RecordingLogger() }), client()];
+    const add = async ({ put }: Locks): Promise<number> => put("sum", String(Number((await q.get("sum")) ?? 0) + 1));
+    await Promise.all(
+      numbers(12).map((n) => (n % 2 ? q.lock(["ada", "bob"], add) : other.lock(["bob", "ada", "bob"], add))),
+    );
+    for (const broken of ["ada", "bob"]) {
+      const work = async ({ tokens, signal, txn }: Locks): Promise<void> => {
+        assert.equal(tokens.get(broken), (await q.locks(broken))[0]?.holders[0]?.token);
+        await other.breakLock(broken);
+        await assert.rejects(
+          txn((tx) => tx.put("sum", "late")),
+          { code: "lost", outcome: "never" },
+        );
+        assert.ok(signal.aborted);
+      };
+      await assert.rejects(q.lock(["ada", "bob"], work), { code: "lost", outcome: "unknown" });
+    }
+    assert.equal(await q.get("sum"), "12");
+    await other.lock("bob", async () => {
+      assert.deepEqual(await q.tryLock(["ada", "bob"], () => assert.fail()), { isAcquired: false });
+      await assert.rejects(
+        q.lock(["ada", "bob"], () => assert.fail(), { timeoutMs: 200 }),
+        /bob/,
+      );
+      await until(async () => (await q.locks("ada")).length === 0);
+    });
+    await assert.rejects(
+      q.lock([], () => {}),
+      RangeError,
+    );
+  },
+
+  async "a handle holds its lock until it is closed, and a loss is logged and reported"({ client }) {
+    const logger = new RecordingLogger();
+    const [q, other] = [client({ logger }), client()];
+    const isFree = async (name: string): Promise<boolean> => (await other.tryLock(name, () => {})).isAcquired;
+    {
+      await using lock = await q.acquire("handle");
+      await using locks = await q.acquire(["left", "right"]);
+      await Promise.all([lock.put("by-one", "1"), locks.put("by-two", "1")]);
+      assert.deepEqual(await Promise.all(["handle", "left", "right"].map(isFree)), [false, false, false]);
+      await assert.rejects(other.acquire("handle", { signal: AbortSignal.timeout(50) }), { code: "cancelled" });
+    }
+    await until(async () => (await Promise.all(["handle", "left", "right"].map(isFree))).every(Boolean));
+    assert.deepEqual(logger.lines, []);
+    const lock = await q.acquire("handle");
+    await Promise.all([once(lock.signal, "abort"), other.breakLock("handle")]);
+    await assert.rejects(lock.close(), { code: "lost", outcome: "unknown" });
+    assert.match(logger.lines.join("\n"), /^warn: the lock handle was lost while its work ran: .*$/);
+  },
+
+  async "one client's conflicting transactions take turns"({ client }) {
+    const q = client();
+    let runs = 0;
+    const visit = () =>
+      q.txn(async (tx) => (runs++, tx.put("visits", String(Number((await tx.get("visits")) ?? 0) + 1))), {
+        timeoutMs: 60_000,
+      });
+    await Promise.all(numbers(60).map(visit));
+    assert.equal(await q.get("visits"), "60");
+    // Each runs once with all the others, and once in its turn. A turn that has ended by itself may cost a few more.
+    assert.ok(runs < 3 * 60, `${runs} runs`);
+  },
+
+  async "a transaction has the same limits on every backend"({ client }) {
+    const q = client();
+    const fill =
+      (reads: number, writes: number, value = "") =>
+      async (tx: Transaction) => {
+        await Promise.all(numbers(reads).map((n) => tx.get(`limit/${n}`)));
+        for (const n of numbers(writes)) tx.put(`limit/${n}`, value);
+      };
+    await q.txn(fill(128, 128, "x".repeat(7790)));
+    await q.txn(fill(200, 0));
+    await q.lock("limit", (lock) => lock.txn(fill(127, 128)));
+    for (const [call, message] of [
+      [() => q.txn(fill(0, 129)), /129 written keys, and the limit is 128/],
+      [() => q.txn(fill(129, 1)), /129 read keys, and/],
+      [() => q.lock("limit", (lock) => lock.txn(fill(128, 1))), /129 read keys and locks/],
+      [() => q.txn(fill(0, 2, "x".repeat(500_000))), /bytes, and the limit is 1000000/],
+    ] as const) {
+      await assert.rejects(call, { code: "refused", outcome: "never", message });
+    }
   },
 
   async "a key that is written again no longer belongs to its lease"({ client }) {

@@ -442,7 +442,8 @@ const CASES: Readonly<Record<string, Case>> = {
     );
     stop.abort();
     await Promise.all(jobs);
-    await reader.delete("quorate.jobs/shown%2Fgood");
+    assert.equal(bad!.lastRun?.error, "no paper");
+    assert.deepEqual([await reader.retireJob("shown/good"), await reader.retireJob("shown/good")], [true, false]);
     assert.deepEqual(await reader.jobs("shown/good"), []);
   },
 
@@ -470,9 +471,9 @@ const CASES: Readonly<Record<string, Case>> = {
     );
   },
 
-  async "a job's entry in the list has a version, and q.jobs refuses an entry of a later version"({ client }) {
+  async "a job's definition has a version, and q.jobs refuses one of a later version"({ client }) {
     const q = client();
-    const [key, stop] = ["quorate.jobs/listed", new AbortController()];
+    const [key, stop] = ["__quorate/jobs/v1/definitions/listed", new AbortController()];
     await client({ logger: new RecordingLogger() }).every("listed", 1000, () => stop.abort(), { signal: stop.signal });
     const entry: object = JSON.parse((await q.get(key))!);
     assert.deepEqual({ ...entry, since: 0 }, { version: 1, name: "listed", schedule: 1000, since: 0 });
@@ -485,7 +486,7 @@ const CASES: Readonly<Record<string, Case>> = {
 
   async "a job accepts the record of a later release"({ client }) {
     const q = client();
-    await q.put("later.schedule/last-run", '{ "host": "web-1", "state": "ended", "missed": 0, "due": 1000 }');
+    await q.put("__quorate/jobs/v1/runs/later", '{ "host": "web-1", "state": "ended", "missed": 0, "due": 1000 }');
     const stop = new AbortController();
     await q.every("later", 1000, () => stop.abort(), { signal: stop.signal });
   },

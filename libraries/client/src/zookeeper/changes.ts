@@ -8,7 +8,6 @@
  */
 
 import { QuorateError } from "@quorate/calls";
-import { RESERVED } from "@quorate/kernel/lock-queue";
 import {
   check,
   childOf,
@@ -29,6 +28,7 @@ import {
 
 import { Conflicts } from "../conflicts.ts";
 import { bytesOfValue } from "../keys.ts";
+import { OWN_KEYS } from "../own-keys.ts";
 import type { Commit, Committed, Condition, KeyChange } from "../backend.ts";
 import { copyOfAcl, directory, guardedIn, LAST_SEQUENCE, nextSequence } from "./directories.ts";
 import type { Caller } from "./session.ts";
@@ -67,11 +67,16 @@ class Attempt {
   }
 
   /** Builds and sends the `multi`. Returns undefined if it lost a race with another client, and should be retried. */
-  async run({ changes, conditions = [], place }: Commit): Promise<Committed | undefined> {
+  async run({
+    changes,
+    conditions = [],
+    places = [],
+    ignoresRecreation = false,
+  }: Commit): Promise<Committed | undefined> {
     // A holder's node keeps version 0 until the lock is broken.
-    if (place !== undefined) this.operations.push(check(place.id, 0));
+    for (const { id } of places) this.operations.push(check(id, 0));
     for (const condition of conditions) {
-      if (!(await this.require(condition))) return { type: "conflict" };
+      if (!(await this.require(condition, ignoresRecreation))) return { type: "conflict" };
     }
     for (const [path, stat] of this.parents) this.operations.push(...counterCheck(path, stat));
     for (const change of changes) await this.add(change, changes);
@@ -85,19 +90,22 @@ class Attempt {
     if (failure === undefined) {
       return { type: "committed", revision: reply.zxid, deleted: this.deleted };
     }
-    if (place !== undefined && failure.index === 0) return { type: "lost" };
+    if (failure.index < places.length) return { type: "lost" };
     if (!RACES.has(failure.code)) throw refusal(failure.code);
     return undefined;
   }
 
   /** Adds the checks for a condition to the `multi`. Returns false if the condition is already false. */
-  private async require({ key, revision }: Condition): Promise<boolean> {
+  private async require({ key, revision }: Condition, ignoresRecreation: boolean): Promise<boolean> {
     const path = pathOf(this.session, key);
     const parent = parentOf(path)!;
     // Read the parent before the node, so that we notice if the node is created after we have read it.
-    if (!this.parents.has(parent)) this.parents.set(parent, await this.counted(parent));
+    if (ignoresRecreation) await directory(this.session, parent);
+    else if (!this.parents.has(parent)) this.parents.set(parent, await this.counted(parent));
     const node = await readOne(this.session, path);
     if (node !== undefined) this.operations.push(check(path, node.stat.version));
+    // ZooKeeper has no check that a node is missing, but only then can it be created.
+    else if (ignoresRecreation) this.operations.push(create(path), remove(path));
     return (node?.data === undefined ? 0 : node.stat.mzxid) === revision;
   }
 
@@ -124,7 +132,7 @@ class Attempt {
       const { nodes } = await readNodes(this.session, change.keys);
       for (const node of nodes) {
         const key = keyOf(this.session, node.path);
-        if (typeof change.keys !== "string" && key.startsWith(`${RESERVED}/`)) continue;
+        if (typeof change.keys !== "string" && key.startsWith(OWN_KEYS)) continue;
         this.delete(
           node,
           all.some((each) => each.type === "put" && each.key.startsWith(`${key}/`)),

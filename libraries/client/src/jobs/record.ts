@@ -1,12 +1,10 @@
 /**
- * The record of a scheduled job's last run, which is the JSON in the key `NAME.schedule/last-run`. It decides which due
- * times are still owed, and shows how the runs have ended. Instances of different releases share it, so fields may only
- * be added.
+ * The record of a scheduled job's last run, which is stored as JSON (keys.ts). It decides which due times are still
+ * owed, and shows how the runs have ended. Instances of different releases share it, so fields may only be added. This
+ * file also loads in a browser.
  */
 
 import { QuorateError } from "@quorate/calls";
-
-import type { Schedule } from "./schedule.ts";
 
 /** A run of a job that has begun. Times are in milliseconds since 1970 UTC. */
 export interface StartedRun {
@@ -30,9 +28,14 @@ export interface EndedRun extends StartedRun {
   readonly outcome: "succeeded" | "failed" | "timedOut" | "interrupted";
   /** How long the run took. It is missing if the instance could not record the end. */
   readonly durationMs?: number | undefined;
+  /** The message of the error with which the run has `failed`, up to 500 characters. */
+  readonly error?: string | undefined;
 }
 
-/** Until a cron schedule has had a run, `due` is the time at which the schedule began. */
+/** How a run has ended. */
+export type RunResult = Omit<EndedRun, keyof StartedRun>;
+
+/** `due` is the latest due time that was claimed. Until there is one, it is the time at which the schedule began. */
 export interface JobRecord extends Partial<StartedRun> {
   /**
    * The version of the format, which is 1 if it is missing. A release that changes the meaning of a field must raise
@@ -47,66 +50,56 @@ export interface JobRecord extends Partial<StartedRun> {
    * Whether the interruption of a `claimed` run has been reported. It is no state of its own, because the run may still
    * be repeated.
    */
-  readonly isInterrupted?: boolean;
+  readonly isInterrupted?: boolean | undefined;
   /** A random id, by which a client recognises its own record. */
   readonly id?: string;
   /** The cron schedule that the record belongs to, or undefined for a period. */
   readonly cron?: string | undefined;
   /** The latest run that is over. Each record passes it on until its own run has ended. */
   readonly ended?: EndedRun | undefined;
-  /** The due time of the latest run that has succeeded. */
+  /** The due time of the latest scheduled run that has succeeded. */
   readonly succeededDue?: number | undefined;
+  /** The latest trigger for which a run was claimed. */
+  readonly triggeredAt?: number | undefined;
+  /** Whether the run is only for that trigger, and not for `due`. */
+  readonly isTriggered?: boolean | undefined;
+  /** Since when no old instance has written the record's earlier key, while that exists (earlier-keys.ts). */
+  readonly mirroredSince?: number | undefined;
 }
 
 /** What an error says about a key whose format has a version that this release does not know. */
 export const LATER_RELEASE = "was written by a later release: upgrade Quorate on this instance";
-
-export function recordKey(name: string): string {
-  return `${name}.schedule/last-run`;
-}
 
 /** Whether the record shows a run in progress. Only the job's lock tells whether its instance is still alive. */
 export function isUnfinished(record: JobRecord | undefined): boolean {
   return record?.state === "claimed" && record.isInterrupted !== true;
 }
 
-/** Returns the first due time that has had no run. */
-export function firstDue(last: JobRecord | undefined, schedule: Schedule): number {
-  if (last === undefined) return 0;
-  return last.state === "returned" ? last.due : schedule.next(last.due);
-}
-
-/** Returns the run that is due now. If several due times have passed, it is the latest. */
-export function dueRun(
-  last: JobRecord | undefined,
-  schedule: Schedule,
-  now: number,
-): Pick<JobRecord, "due" | "missed"> {
-  const due = Math.max(firstDue(last, schedule), schedule.latest(now));
-  const between = last === undefined || last.due === due ? 0 : schedule.countBetween(last.due, due);
-  // A returned run was to report the due times that were missed before it. It is missed itself if a later one is due by
-  // now.
-  const owed = last?.state === "returned" ? last.missed + Number(last.due < due) : 0;
-  return { due, missed: between + owed };
-}
-
 /** Returns the run of a `claimed` record. An earlier release has recorded neither its start nor its instance. */
-export function startedRun({ due, startedAt = due, instance = "" }: JobRecord): StartedRun {
-  return { due, startedAt, instance };
+export function startedRun(record: JobRecord): StartedRun {
+  const due = record.isTriggered === true ? record.triggeredAt! : record.due;
+  return { due, startedAt: record.startedAt ?? due, instance: record.instance ?? "" };
 }
 
 /** Returns a `claimed` record after its run has ended. */
-export function withOutcome(record: JobRecord, outcome: EndedRun["outcome"], durationMs?: number): JobRecord {
-  const ended = { ...startedRun(record), outcome, durationMs };
-  if (outcome === "interrupted") return { ...record, ended, isInterrupted: true };
-  return { ...record, ended, state: "ended", succeededDue: outcome === "succeeded" ? record.due : record.succeededDue };
+export function withOutcome(record: JobRecord, result: RunResult): JobRecord {
+  const ended = { ...startedRun(record), ...result };
+  if (result.outcome === "interrupted") return { ...record, ended, isInterrupted: true };
+  const advances = result.outcome === "succeeded" && record.isTriggered !== true;
+  return { ...record, ended, state: "ended", succeededDue: advances ? record.due : record.succeededDue };
+}
+
+/** Returns a `claimed` record whose run has never begun, so that its due time and its trigger are owed again. */
+export function returned(record: JobRecord, before: JobRecord | undefined): JobRecord {
+  const state = record.isTriggered === true ? "ended" : "returned";
+  return { ...record, state, triggeredAt: before?.triggeredAt, isTriggered: undefined };
 }
 
 /**
  * Reads a record. A later release may add fields to it, so only the fields that decide the schedule are checked.
  * @throws QuorateError `refused` if the text is no record of this format.
  */
-export function parseRecord(name: string, text: string | undefined): JobRecord | undefined {
+export function parseRecord(key: string, text: string | undefined): JobRecord | undefined {
   if (text === undefined) return undefined;
   let problem = "does not contain the record of a scheduled run: delete it";
   try {
@@ -119,5 +112,5 @@ export function parseRecord(name: string, text: string | undefined): JobRecord |
   } catch {
     // The text is not a JSON object, which is reported like any other wrong value.
   }
-  throw new QuorateError("refused", `${recordKey(name)} ${problem}`);
+  throw new QuorateError("refused", `${key} ${problem}`);
 }

@@ -3,18 +3,22 @@ import { test } from "node:test";
 
 import { until } from "@quorate/testkit/wait";
 
-import { connect, QuorateError } from "./index.ts";
-import { type JobRecord, recordKey, withOutcome } from "./job-record.ts";
-import { jobStatus, type JobStatus, type ListedJob, listKey } from "./job-status.ts";
-import { RecordingLogger } from "./suites/logger.fixture.ts";
-import { Holder } from "./lock.ts";
+import { connect, QuorateError } from "../index.ts";
+import { Holder } from "../lock.ts";
+import { RecordingLogger } from "../suites/logger.fixture.ts";
+import type { Definition } from "./definition.ts";
+import { DEFINITIONS, RUNS } from "./keys.ts";
+import { type JobRecord, withOutcome } from "./record.ts";
+import { describeJobs, type JobStatus } from "./status.ts";
 
+const [listKey, recordKey] = [(name: string) => DEFINITIONS + name, (name: string) => RUNS + name];
 const HOUR_MS = 3_600_000;
 
 /** Describes a job whose lock is free. Each read of its record gets the next of `records`. */
-function statusOf(entry: Omit<ListedJob, "name">, ...records: JobRecord[]): Promise<JobStatus> {
-  const source = { get: async () => JSON.stringify(records.shift()), isHeld: async () => false };
-  return jobStatus(listKey("job"), JSON.stringify({ name: "job", ...entry }), source);
+async function statusOf(entry: Omit<Definition, "name">, ...records: JobRecord[]): Promise<JobStatus> {
+  const get = async (key: string) => (key.startsWith(RUNS) ? JSON.stringify(records.shift()) : undefined);
+  const definition = { key: listKey("job"), value: JSON.stringify({ name: "job", ...entry }) };
+  return (await describeJobs([definition], { get, isHeld: async () => false }))[0]!;
 }
 
 test("a changed cron schedule is next due after its deployment, and after the last run", async () => {
@@ -57,7 +61,7 @@ test("many jobs are all described, and a job is listed again after the store was
   for (let i = 0; i < 40; i++) void q.every(`job-${i}`, 200, () => {});
   await until(async () => (await count()) === 40);
   // Under its lock, a job can neither be running nor write its record again.
-  await q.lock("job-0", () => Promise.all([listKey("job-0"), recordKey("job-0")].map((key) => q.delete(key))));
+  await q.lock("job-0", () => q.retireJob("job-0"));
   await until(async () => (await count()) === 40);
 });
 
@@ -65,7 +69,7 @@ test("only a run that has succeeded advances the last success", () => {
   const run: JobRecord = { due: 2, missed: 0, state: "claimed", succeededDue: 1 };
   const outcomes = ["succeeded", "failed", "timedOut", "interrupted"] as const;
   assert.deepEqual(
-    outcomes.map((outcome) => withOutcome(run, outcome).succeededDue),
+    outcomes.map((outcome) => withOutcome(run, { outcome }).succeededDue),
     [2, 1, 1, 1],
   );
 });
@@ -86,6 +90,7 @@ test("with repeatInterrupted, a job polls another instance's run three times in 
   await q.put(recordKey("job"), JSON.stringify({ due: 0, missed: 0, state: "claimed" }));
   await q.lock("job", async () => {
     const timers = t.mock.method(globalThis, "setTimeout");
+    t.mock.method(Date, "now", () => 0);
     void q.every("job", 2 ** 48, () => {}, { repeatInterrupted: true, ttlMs: 333_000 });
     await until(() => timers.mock.calls.some((call) => call.arguments[1] === 111_000));
   });

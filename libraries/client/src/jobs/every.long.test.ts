@@ -3,14 +3,15 @@ import { test } from "node:test";
 
 import { until } from "@quorate/testkit/wait";
 
-import { Etcd } from "./etcd/etcd.ts";
-import { QuorateError, type Run } from "./index.ts";
-import type { Commit } from "./backend.ts";
-import { RecordingLogger } from "./suites/logger.fixture.ts";
-import { startNode } from "./suites/servers.fixture.ts";
-import { Validity } from "./validity.ts";
+import { Etcd } from "../etcd/etcd.ts";
+import { QuorateError, type Run } from "../index.ts";
+import type { Commit } from "../backend.ts";
+import { RecordingLogger } from "../suites/logger.fixture.ts";
+import { startNode } from "../suites/servers.fixture.ts";
+import { Validity } from "../validity.ts";
 
-const RECORD = "job.schedule/last-run";
+const DEFINITION = "__quorate/jobs/v1/definitions/job";
+const RECORD = "__quorate/jobs/v1/runs/job";
 
 for (const [content, advice] of [
   ["something else", /: delete it/],
@@ -39,16 +40,13 @@ test("a job runs although its user may not write the list of jobs, and says so o
   const read = Etcd.prototype.read; // oxlint-disable-line typescript/unbound-method
   let isDenied = true;
   t.mock.method(Etcd.prototype, "read", function (this: Etcd, ...args: Parameters<typeof read>) {
-    if (isDenied && args[0] === "quorate.jobs/job") throw new QuorateError("refused", "permission denied");
+    if (isDenied && args[0] === DEFINITION) throw new QuorateError("refused", "permission denied");
     return read.apply(this, args);
   });
   let runs = 0;
   const job = q.every("job", 200, () => runs++);
   await until(() => runs > 2);
-  assert.equal(
-    logger.lines.filter((line) => line.includes("until this client can write the key quorate.jobs/job")).length,
-    1,
-  );
+  assert.equal(logger.lines.filter((line) => line.includes("the job job is refused")).length, 1);
   isDenied = false;
   await until(async () => (await q.jobs("job")).length === 1);
   await Promise.all([q.close({ timeoutMs: 10_000 }), job]);
@@ -59,7 +57,7 @@ test("a job that is still being listed ends when its client begins to close", as
   const read = Etcd.prototype.read; // oxlint-disable-line typescript/unbound-method
   let answer: (() => void) | undefined;
   t.mock.method(Etcd.prototype, "read", async function (this: Etcd, ...args: Parameters<typeof read>) {
-    if (args[0] === "quorate.jobs/job") await new Promise<void>((resolve) => (answer = resolve));
+    if (args[0] === DEFINITION) await new Promise<void>((resolve) => (answer = resolve));
     return read.apply(this, args);
   });
   let hasEnded = false;
@@ -72,16 +70,17 @@ test("a job that is still being listed ends when its client begins to close", as
 
 test("describing many jobs leaves room for the client's other calls", async (t) => {
   const q = (await startNode(t)).client();
-  for (let i = 0; i < 100; i++)
-    await q.put(`quorate.jobs/${i}`, JSON.stringify({ name: `${i}`, schedule: 1000, since: 0 }));
+  const define = (_: unknown, i: number) =>
+    q.put(DEFINITION + i, JSON.stringify({ name: `job${i}`, schedule: 1000, since: 0 }));
+  await Promise.all(Array.from({ length: 600 }, define));
   const read = Etcd.prototype.read; // oxlint-disable-line typescript/unbound-method
   let [pending, most] = [0, 0];
   t.mock.method(Etcd.prototype, "read", function (this: Etcd, ...args: Parameters<typeof read>) {
     most = Math.max(most, ++pending);
     return read.apply(this, args).finally(() => pending--);
   });
-  assert.equal((await q.jobs({ prefix: "" })).length, 100);
-  assert.ok(most > 1 && most < 20, `${most} reads were pending at once`);
+  assert.equal((await q.jobs({ prefix: "" })).length, 600);
+  assert.ok(most > 1 && most <= 250, `${most} reads were pending at once`);
 });
 
 test("a new cron schedule begins after the last run, even if this clock is behind, and sets no timer that overflows", async (t) => {
@@ -148,7 +147,10 @@ test("a run that an earlier holder gives back unstarted is executed, or counted 
   const periodMs = 100 * 86_400_000;
   const due = Math.floor(Date.now() / periodMs) * periodMs;
   await q.put(RECORD, JSON.stringify({ due, missed: 2, state: "claimed", startedAt: Date.now() }));
-  await q.put(`old-${RECORD}`, JSON.stringify({ due: due - 2 * periodMs, missed: 2, state: "returned" }));
+  await q.put(
+    RECORD.replace(/job$/, "old-job"),
+    JSON.stringify({ due: due - 2 * periodMs, missed: 2, state: "returned" }),
+  );
   const runs: number[][] = [];
   const work = (run: Run): unknown => runs.push([run.due, run.missed]);
   const jobs = ["job", "old-job"].map((name) => q.every(name, periodMs, work, { ttlMs: 2000 }));
