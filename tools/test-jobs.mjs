@@ -83,7 +83,13 @@ const ROWS = {
  * These files run while no other job does. They keep the processor busy by themselves, and their members must answer
  * each other in real time.
  */
-const ALONE = ["mesh/dist/rolling.", "serf/dist/many-agents.", "etcd/e2e/", "package/postgres-deployments."];
+const ALONE = [
+  "mesh/dist/rolling.",
+  "serf/dist/many-agents.",
+  "etcd/e2e/",
+  "package/postgres-deployments.",
+  "package/tenant-service.",
+];
 /**
  * Quick test files share a process, so that modules are loaded and optimised once. This many at most go into one job.
  */

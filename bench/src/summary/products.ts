@@ -74,6 +74,12 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
     needs: ["debian", "graphile-worker"],
     peers: () => ({ "Graphile Worker": `Graphile Worker ${peerVersion("graphile-worker", "graphile-worker")}` }),
   },
+  "postgres-schedules": {
+    name: "Stored schedules on PostgreSQL",
+    benchmarks: ["postgres-schedules"],
+    needs: ["debian", "job-queues"],
+    peers: () => ({ "pg-boss": `pg-boss ${peerVersion("job-queues", "pg-boss")}` }),
+  },
   client: {
     name: "Starting a client",
     benchmarks: ["client-start"],

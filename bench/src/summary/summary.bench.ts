@@ -8,9 +8,9 @@
  * machine has other work, or if a `QUORATE_BENCH_*` variable has changed the rounds. The results are kept in
  * bench/summary.json, so `--only` can repeat some products and leave the others as they are.
  *
- * The products are locks, postgres-locks, postgres-jobs, client, etcd, large-state, etcd-lists, zookeeper, fleet, serf,
- * chubby, raft, postgres-documents, documents, transactions, mesh, crdts, browser, ethereum, simulate, simulated-nodes,
- * pgbouncer, contention, replicate and ethereum-attack.
+ * The products are locks, postgres-locks, postgres-jobs, postgres-schedules, client, etcd, large-state, etcd-lists,
+ * zookeeper, fleet, serf, chubby, raft, postgres-documents, documents, transactions, mesh, crdts, browser, ethereum,
+ * simulate, simulated-nodes, pgbouncer, contention, replicate and ethereum-attack.
  */
 
 import os from "node:os";

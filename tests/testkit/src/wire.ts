@@ -21,6 +21,8 @@ const AHEAD_MS = 50;
 export class Wire {
   /** Total bytes sent over this wire so far. */
   bytes = 0;
+  /** How many writes were sent. With a limited bandwidth, each segment counts. */
+  writes = 0;
   speed: Speed = {};
   /**
    * The largest write that gets through. A larger write never arrives, nor does anything after it on its connection, as
@@ -38,6 +40,7 @@ export class Wire {
     const segment = bitsPerSecond === Infinity ? bytes : bytes.subarray(0, SEGMENT_BYTES);
     const rest = bytes.subarray(segment.length);
     this.bytes += segment.length;
+    this.writes++;
     const ms = (8000 * segment.length) / bitsPerSecond;
     this.freeAt = Math.max(this.freeAt, performance.now()) + ms;
     this.follow(() => arrive(segment));
