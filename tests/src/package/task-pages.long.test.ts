@@ -22,6 +22,7 @@ const CLIENT_PAGES = [
   "libraries/client/README.md",
   "docs/guides/cron-job.md",
   "docs/guides/distributed-lock.md",
+  "docs/guides/divide-work.md",
   "docs/guides/feature-flags.md",
   "docs/guides/key-value-store.md",
   "docs/guides/leader-election.md",
