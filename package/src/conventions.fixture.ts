@@ -3,8 +3,8 @@
  * of error, `close`, and how the application's functions are called. `exports.test.ts` fails if a public call is
  * missing from the tables below.
  *
- * This file imports only the package and Node, so that it can also run in a folder where the packed package is
- * installed.
+ * This file imports only the package, Node and call-checks.fixture.ts, so that it can also run in a folder where the
+ * packed package is installed.
  */
 
 import assert from "node:assert/strict";
@@ -16,7 +16,7 @@ import os from "node:os";
 import path from "node:path";
 import { after, before, test } from "node:test";
 
-import { connect, type Lock, QuorateError } from "quorate";
+import { connect, type Lock } from "quorate";
 import { Cells, Chubby } from "quorate/chubby";
 import { open } from "quorate/consensus";
 import { Doc, SharedText } from "quorate/crdt";
@@ -27,6 +27,8 @@ import { type Context, json, memoryStorage, run, type Vocabulary } from "quorate
 import { createAdapter } from "quorate/socket.io";
 import { Cluster, simulate } from "quorate/testing";
 import { Transactions } from "quorate/transactions";
+
+import { checkOptions, checkWait, failsAs } from "./call-checks.fixture.ts";
 
 const logger = { debug() {}, info() {}, warn() {}, error() {} };
 const machine = { apply: (_command: number) => 0, snapshot: () => [], restore: async () => {} };
@@ -519,41 +521,6 @@ async function checkCallbacks(use: (probes: Probes) => Promise<unknown>): Promis
     request.disable();
   }
   assert.deepEqual({ wrong, missing: [...missing] }, { wrong: [], missing: [] });
-}
-
-/**
- * A call with a wrong option or an aborted signal rejects. If it threw directly instead, this function would fail too.
- */
-async function checkOptions(name: string, call: (options: object) => Promise<unknown>): Promise<void> {
-  await assert.rejects(call({ bogus: 1 }), { name: "TypeError", message: /^bogus is not an option/ }, name);
-  await assert.rejects(call({ timeoutMs: -1 }), RangeError, name);
-  const signal = AbortSignal.abort("the reason");
-  const error = await failsAs(name, call({ signal }), "cancelled");
-  assert.deepEqual([error.outcome, error.cause], ["never", "the reason"], name);
-}
-
-/**
- * A call that gets no answer ends with its own timeout or signal. If it ignored `timeoutMs`, the late signal would
- * cancel it.
- */
-async function checkWait(name: string, call: (options: object) => Promise<unknown>): Promise<void> {
-  const aborted = call({ signal: AbortSignal.timeout(20) });
-  await Promise.all([
-    failsAs(name, call({ timeoutMs: 20, signal: AbortSignal.timeout(9000) }), "unavailable"),
-    // An election runs until it is stopped, so that is no failure.
-    name === "lead" ? aborted : failsAs(name, aborted, "cancelled"),
-  ]);
-}
-
-async function failsAs(name: string, call: Promise<unknown>, code: string): Promise<QuorateError> {
-  const error: unknown = await call.then(
-    () => assert.fail(`${name} has succeeded`),
-    (reason: unknown) => reason,
-  );
-  assert.ok(error instanceof QuorateError, `${name} has thrown ${String(error)}`);
-  assert.equal(error.code, code, `${name} has failed as ${error.code}, not as ${code}: ${error.message}`);
-  assert.match(error.outcome, /^(never|unknown)$/);
-  return error;
 }
 
 function kept<T extends Closable>(object: T): T {

@@ -28,9 +28,15 @@ import { every } from "./jobs/every.ts";
 import { JobKeys } from "./jobs/job-keys.ts";
 import { jobPath } from "./jobs/keys.ts";
 import { jobsNamed } from "./jobs/listing.ts";
-import type { Run } from "./jobs/run.ts";
 import type { CronSchedule } from "./jobs/schedule.ts";
-import { EVERY_OPTIONS, type EveryOptions, type JobContext, READS_AT_ONCE, Scheduler } from "./jobs/scheduler.ts";
+import {
+  EVERY_OPTIONS,
+  type EveryOptions,
+  type JobContext,
+  READS_AT_ONCE,
+  type Run,
+  Scheduler,
+} from "./jobs/scheduler.ts";
 import { concurrencyOf, RUN_OPTIONS, type Schedules, schedulesOf } from "./jobs/schedules.ts";
 import { Slots } from "./jobs/slots.ts";
 import type { JobStatus } from "./jobs/status.ts";

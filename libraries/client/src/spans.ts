@@ -7,7 +7,7 @@ import { type Attributes, hasCode, isTracing, markFailed, type Span, traced } fr
 import { parseAddress } from "@quorate/net";
 
 import type { Addresses } from "./addresses.ts";
-import type { Run } from "./jobs/run.ts";
+import type { Run } from "./jobs/scheduler.ts";
 import type { Lock } from "./lock.ts";
 
 type Work<Held, T> = (held: Held) => T | Promise<T>;

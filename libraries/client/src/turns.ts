@@ -27,12 +27,14 @@ export class Turns {
   take(keys: readonly string[]): Turn {
     const begun = Promise.all(keys.flatMap((key) => this.last.get(key) ?? []));
     const { promise: wasEnded, resolve: end } = Promise.withResolvers<void>();
-    const ended = begun.then(async () => {
+    const last = async (): Promise<void> => {
+      await begun;
       const timer = setTimeout(end, TURN_MS);
       await wasEnded;
       clearTimeout(timer);
       for (const key of keys) if (this.last.get(key) === ended) this.last.delete(key);
-    });
+    };
+    const ended = last();
     for (const key of keys) this.last.set(key, ended);
     return { begun, end };
   }

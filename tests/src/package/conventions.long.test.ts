@@ -16,6 +16,8 @@ test("every public object of the packed package follows the conventions", async 
       "junction",
     );
   }
+  const checks = "call-checks.fixture.js";
+  installed.write(checks, fs.readFileSync(path.join(ROOT, "package/dist", checks), "utf8"));
   const table = fs.readFileSync(path.join(ROOT, "package/dist/conventions.fixture.js"), "utf8");
   installed.write("conventions.mjs", `${table}\ntestConventions();\n`);
   await installed.succeeds("node conventions.mjs");

@@ -28,7 +28,7 @@ const INSTANCE = `import { once } from "node:events";
   // A file is written at once, so a kill loses no event.
   const file = process.getBuiltinModule("node:fs").openSync(process.env.EVENTS, "a");
   const note = (event) => writeSync(file, JSON.stringify({ ...event, pid: process.pid }) + "\\n");
-  const log = (facts, text) => note({ type: "log", key: facts.job, due: facts.due, text: text ?? facts });
+  const log = (facts, text) => note({ type: "log", key: facts.job ?? "", due: facts.due, text: text ?? facts });
   const q = connect({ logger: { debug() {}, info() {}, warn: log, error: log } });
   process.on("SIGTERM", () => q.close());
   void q.share("streams", { prefix: "big-tenants/" }, async (key, { token, signal }) => {
@@ -131,12 +131,12 @@ async function exercise(t: TestContext, address: string, failOver: () => Promise
 
   const lines = fs.readFileSync(file, "utf8").trimEnd().split("\n");
   const events = lines.map((line): Event => JSON.parse(line));
-  for (const [key, own] of Map.groupBy(events, (event) => event.key ?? "")) {
+  for (const [key, own] of Map.groupBy(events, (event) => event.key)) {
     if (key.startsWith("sync/")) checkSchedule(own);
     else checkStream(own, stunned);
   }
   const count = (type: string): number => events.filter((event) => event.type === type).length;
-  const missed = events.reduce((sum, event) => sum + (event.missed ?? 0), 0);
+  const missed = events.reduce((sum, event) => sum + (event.type === "begun" ? event.missed : 0), 0);
   t.diagnostic(`${count("begun")} runs, ${count("finished")} finished, ${missed} missed; ${count("connected")} moves`);
 }
 

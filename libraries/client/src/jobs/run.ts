@@ -10,30 +10,6 @@ import { anyOf } from "../signals.ts";
 import { type EndedRun, type JobRecord, type RunResult, startedRun } from "./record.ts";
 import type { Scheduler } from "./scheduler.ts";
 
-/** One run of a job, with the lock under which it runs. */
-export interface Run extends Lock {
-  /**
-   * The time for which the run was scheduled, or the beginning of its period, in milliseconds since 1970 UTC. For an
-   * extra run, it is the time of the trigger.
-   */
-  readonly due: number;
-  /**
-   * Number of due times without a run between the last run and this one. For a cron schedule, counting stops at about
-   * 1,000.
-   */
-  readonly missed: number;
-  /**
-   * The run before this one, on whichever instance, or undefined if there was none. Its `outcome` tells whether it was
-   * cut off.
-   */
-  readonly previous: EndedRun | undefined;
-  /**
-   * The due time of the latest scheduled run that has succeeded, or undefined if none has. A job that must skip nothing
-   * continues from there.
-   */
-  readonly lastSucceededDue: number | undefined;
-}
-
 /** The longest error message that a record keeps, in characters. */
 const MAX_MESSAGE = 500;
 

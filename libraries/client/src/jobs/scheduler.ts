@@ -8,12 +8,36 @@ import { checkFlag, type OptionNames } from "@quorate/kernel";
 import { NoCluster } from "../addresses.ts";
 import type { LockRequest } from "../backend.ts";
 import { REFUSED_MS } from "../lead.ts";
-import { HOLDER_OPTIONS, type Locking, type LockOptions } from "../lock.ts";
+import { HOLDER_OPTIONS, type Lock, type Locking, type LockOptions } from "../lock.ts";
 import type { OutageLog } from "../outage-log.ts";
 import { orAborted } from "../signals.ts";
 import type { Alarms } from "./alarms.ts";
-import type { Run } from "./run.ts";
+import type { EndedRun } from "./record.ts";
 import type { Slots } from "./slots.ts";
+
+/** One run of a job, with the lock under which it runs. */
+export interface Run extends Lock {
+  /**
+   * The time for which the run was scheduled, or the beginning of its period, in milliseconds since 1970 UTC. For an
+   * extra run, it is the time of the trigger.
+   */
+  readonly due: number;
+  /**
+   * Number of due times without a run between the last run and this one. For a cron schedule, counting stops at about
+   * 1,000.
+   */
+  readonly missed: number;
+  /**
+   * The run before this one, on whichever instance, or undefined if there was none. Its `outcome` tells whether it was
+   * cut off.
+   */
+  readonly previous: EndedRun | undefined;
+  /**
+   * The due time of the latest scheduled run that has succeeded, or undefined if none has. A job that must skip nothing
+   * continues from there.
+   */
+  readonly lastSucceededDue: number | undefined;
+}
 
 export interface EveryOptions extends Omit<LockOptions, "shared" | "signal" | "timeoutMs"> {
   /** Aborting this signal takes this client out of the schedule, and aborts the signals of its current runs. */

@@ -13,9 +13,8 @@ import { JobKeys } from "./job-keys.ts";
 import { groupPath, schedulePath } from "./keys.ts";
 import { readJobs } from "./listing.ts";
 import type { JobRecord } from "./record.ts";
-import type { Run } from "./run.ts";
 import { type CronSchedule, loadCron } from "./schedule.ts";
-import { EVERY_OPTIONS, type EveryOptions } from "./scheduler.ts";
+import { EVERY_OPTIONS, type EveryOptions, type Run } from "./scheduler.ts";
 import type { JobStatus } from "./status.ts";
 
 /** One run of a stored schedule. It holds the lock `GROUP/KEY`. */
@@ -159,7 +158,9 @@ export function schedulesOf(client: SchedulesContext, group: string): Schedules 
         }),
       );
   const describe = async (paths: string | { readonly prefix: string }, names: typeof paths, limit: Limit | undefined) =>
-    (await readJobs(backend, [paths], names, limit)).map((job) => ({ ...job, key: job.name.slice(group.length + 1) }));
+    (await readJobs(backend, [paths], names, limit)).map((job) =>
+      Object.assign(job, { key: job.name.slice(group.length + 1) }),
+    );
   return {
     set: (key, schedule, options) =>
       request("schedules.set", options, async (limit) => {

@@ -172,7 +172,7 @@ class Division {
     const ids = [id, ...this.others.keys()].toSorted();
     const all = ids.flatMap((each) => (each === id ? self : (this.others.get(each)!.member ?? [])));
     const { share, excess } = planFor(self, all, readItems());
-    if (excess.length > 0 && this.settling?.isOver !== true) this.settle();
+    if (excess.length > 0 && this.settling?.isOver !== true) void this.settle();
     else this.unsettle();
     this.keepOnly(this.settling === undefined ? share : [...share, ...excess]);
   }
@@ -181,14 +181,13 @@ class Division {
    * Waits before the excess is given up. In a rolling deployment another instance soon leaves, and the new one can take
    * that one's items, which have to move anyway.
    */
-  private settle(): void {
+  private async settle(): Promise<void> {
     if (this.settling !== undefined) return;
     const settling = { cancel: new AbortController(), isOver: false };
     this.settling = settling;
-    void pause(this.options.settleMs, { signal: settling.cancel.signal }, this.locking.clock.timers).then(() => {
-      settling.isOver = true;
-      if (settling === this.settling) this.changed.abort();
-    });
+    await pause(this.options.settleMs, { signal: settling.cancel.signal }, this.locking.clock.timers);
+    settling.isOver = true;
+    if (settling === this.settling) this.changed.abort();
   }
 
   private unsettle(): void {

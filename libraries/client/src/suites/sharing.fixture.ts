@@ -35,8 +35,9 @@ class Owners {
 
   /** Waits until the instances have shares of these sizes, in any order. */
   async reach(...sizes: number[]): Promise<void> {
+    const textOf = (numbers: number[]): string => numbers.toSorted((a, b) => a - b).join();
     const counts = () => Array.from(Map.groupBy(this.of.values(), String).values(), ({ length }) => length);
-    await until(`the shares are ${sizes.join()}`, () => counts().toSorted().join() === sizes.toSorted().join());
+    await until(`the shares are ${sizes.join()}`, () => textOf(counts()) === textOf(sizes));
     assert.deepEqual(this.overlaps, []);
   }
 }
