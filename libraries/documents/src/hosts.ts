@@ -7,7 +7,7 @@ import { documents as service } from "@quorate/documents/service";
 import { publicError } from "@quorate/host";
 import { checkOptionNames } from "@quorate/kernel";
 import { consoleLog } from "@quorate/net/log";
-import { isPool, type PostgresPool, serversAt } from "@quorate/postgres";
+import { isPool, type PostgresPool, refuseSchema, serversAt } from "@quorate/postgres";
 import { resolveSettings } from "@quorate/server";
 
 import { Embedded } from "@quorate/replica/node/embedded";
@@ -65,7 +65,9 @@ export async function startHost(options: DocumentsOptions, { onServer, ...listen
   let table: PostgresDocuments;
   try {
     const { values } = resolveSettings(service.settings, { flags: checkedFlags(options) });
-    table = detached(() => new PostgresDocuments(serversAt(database), values, options, logger));
+    const servers = serversAt(database);
+    refuseSchema(servers);
+    table = detached(() => new PostgresDocuments(servers, values, options, logger));
   } catch (error) {
     throw publicError(error);
   }
