@@ -127,3 +127,95 @@ test("close leaves running work alone until three seconds before a long timeout"
     assert.ok(delayMs > 0.99 * 1_800_000_000 && delayMs <= 1_800_000_000 - 3000);
   });
 });
+
+test("a loop of lock calls ends at close, and its last turn is not cut off", async () => {
+  for (const use of ["lock", "acquire"]) {
+    const q = connect("memory://closing-loop");
+    const turns: boolean[] = [];
+    const turn = async ({ signal }: Lock): Promise<void> => {
+      void q.close();
+      await q.lock("nested", () => turns.push(signal.aborted));
+    };
+    const loop = async (): Promise<void> => {
+      while (turns.length < 2) {
+        if (use === "lock") await q.lock("loop", turn);
+        else {
+          await using lock = await q.acquire("loop");
+          await turn(lock);
+        }
+      }
+    };
+    await assert.rejects(loop(), { code: "closed", outcome: "never" });
+    await q.close();
+    assert.deepEqual(turns, [false]);
+  }
+});
+
+test("of many requests that wait for a handle, only the one that has it goes on after close", async () => {
+  const q = connect("memory://closing-handles");
+  const served: number[] = [];
+  const serve = async (request: number): Promise<void> => {
+    await using _lock = await q.acquire("invoices");
+    void q.close();
+    await using _nested = await q.acquire(["a", "b"]);
+    served.push(request);
+  };
+  await Promise.allSettled([1, 2, 3].map(serve));
+  assert.deepEqual(served, [1]);
+});
+
+test("a leader that steps down at close can still take a lock", async () => {
+  const q = connect("memory://closing-leader");
+  const result = await q.lead("mailer", async () => {
+    void q.close();
+    await q.get("none");
+    return q.lock("outbox", ({ signal }) => signal.aborted);
+  });
+  assert.equal(result, false);
+});
+
+test("a call that its work has left waiting, or that belongs to another client's work, does not begin", async () => {
+  const [q, other] = [connect("memory://closing-left"), connect("memory://closing-left")];
+  const { left } = await q.lock("a", async () => {
+    const left = Promise.allSettled([q.lock("a", () => "begun")]);
+    void q.close();
+    await other.lock("b", () => q.lock("c", () => {}));
+    void other.close();
+    await assert.rejects(
+      other.lock("d", () => {}),
+      { code: "closed" },
+    );
+    return { left };
+  });
+  assert.equal((await left)[0].status, "rejected");
+});
+
+test("close waits for nested work that outlasts the work that began it", async () => {
+  const q = connect("memory://closing-outlasting");
+  const outcome = Promise.withResolvers<boolean>();
+  const nest = (depth: number): Promise<void> =>
+    new Promise((begun, failed) => {
+      const work = async ({ signal }: Lock): Promise<void> => {
+        begun();
+        void q.close();
+        await until(async () => (await q.locks(`level-${depth - 1}`)).length === 0);
+        await new Promise(setImmediate);
+        if (depth < 4) await nest(depth + 1);
+        else outcome.resolve(signal.aborted);
+      };
+      q.lock(`level-${depth}`, work).catch((error: Error) => (failed(error), outcome.reject(error)));
+    });
+  await nest(1);
+  assert.equal(await outcome.promise, false);
+});
+
+test("without a timeout, close leaves running work alone for eight seconds", async (t) => {
+  const q = connect("memory://closing-default");
+  await q.lock("lock", async () => {
+    t.mock.method(performance, "now", () => 0);
+    const timers = t.mock.method(globalThis, "setTimeout");
+    void q.close();
+    await new Promise(setImmediate);
+    assert.ok(timers.mock.calls.some((call) => call.arguments[1] === 8000));
+  });
+});

@@ -125,6 +125,8 @@ export interface Locking {
   readonly stop: AbortSignal;
   /** Whether `close` has stopped waiting for the work. The client can then no longer tell whether it holds a lock. */
   readonly isDisconnected: () => boolean;
+  /** Runs the work, so that `close` lets it take further locks. */
+  readonly runWork: <T>(work: () => T | Promise<T>) => Promise<T>;
 }
 
 /** The options that locks, semaphores, elections and scheduled jobs all have. */
@@ -277,7 +279,7 @@ export class Holder {
       stop.addEventListener("abort", onStop);
       for (const place of this.places) place.onChange = onChange;
       wait.endTimeout();
-      const result = await work(this.lockWith(ending));
+      const result = await this.locking.runWork(() => work(this.lockWith(ending)));
       // The release also reveals a lock that was broken too recently for the backend's watch to notice.
       if (this.isHeld() && (await this.release())) return result;
       report();

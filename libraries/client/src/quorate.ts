@@ -66,6 +66,7 @@ import { OutageLog } from "./outage-log.ts";
 import { visible } from "./own-keys.ts";
 import type { LockStatus } from "./queue.ts";
 import { discover, type Discovery, register, type RegisterOptions, type Registration } from "./registry.ts";
+import { RunningWork } from "./running-work.ts";
 import { share, SHARE_OPTIONS, type ShareOptions } from "./shares/share.ts";
 import { withLimit } from "./signals.ts";
 import { Spans } from "./spans.ts";
@@ -116,15 +117,13 @@ export class Quorate {
   private readonly monitor: ConnectionMonitor;
   /** Writes and lock calls that are still in progress. `close` waits for them. */
   private readonly running = new Set<Promise<unknown>>();
-  /** Aborts when `close` is called. No run of a job, term of a leader, lease or watch begins from then on. */
+  /** Number of those calls that take locks. */
+  private holding = 0;
+  /** Aborts when `close` is called. From then on nothing begins, except under a lock that running work takes. */
   private readonly closing = new AbortController();
-  /**
-   * Aborts when the calls that were in progress at `close` have ended, or their time is up. No lock is taken from then
-   * on.
-   */
-  private readonly drained = new AbortController();
   /** Aborts when `close` asks the work that is still running to stop. */
   private readonly stopping = new AbortController();
+  private readonly runningWork = new RunningWork(this.closing.signal, this.stopping.signal);
   /**
    * Whether a job pings the servers between its runs, to log an outage early. On PostgreSQL, the pings would be most of
    * its statements.
@@ -145,7 +144,7 @@ export class Quorate {
     this.clock = addresses?.protocol === "memory" ? TEST_CLOCK : REAL_CLOCK;
     this.defaultValue = addresses === undefined ? "" : processName();
     this.doJobsPing = addresses?.protocol !== "postgres";
-    setMaxListeners(0, this.closing.signal, this.drained.signal, this.stopping.signal);
+    setMaxListeners(0, this.closing.signal, this.stopping.signal);
     this.backend = backend;
     this.outageLog = new OutageLog(logger, "the client");
     this.jobContext = { alarms: new Alarms(this.clock), reads: new Slots(READS_AT_ONCE) };
@@ -609,9 +608,10 @@ export class Quorate {
    * no further run of a job begins. The client then waits for work that runs under locks and for pending reads and
    * writes, and closes the connection.
    *
-   * The work that is running may finish, and can take further locks. Its signals abort only when a fifth of `timeoutMs`
-   * is left, or three seconds if that is less. `timeoutMs` is 10 s by default. Other calls may still get a lock
-   * meanwhile, but have no promise of time to finish. A second call with `timeoutMs: 0` aborts the signals at once.
+   * The work that is running may finish, and can take further locks. All other calls that wait for a lock reject as
+   * `closed`, so no new work begins. The signals of running work abort only when a fifth of `timeoutMs` is left, or
+   * three seconds if that is less. `timeoutMs` is 10 s by default. A second call with `timeoutMs: 0` aborts the signals
+   * at once.
    *
    * A lock whose work is still running at the end is not handed over. The client only stops renewing it, so it expires
    * after its `ttlMs`, and its call rejects as `lost`.
@@ -630,7 +630,7 @@ export class Quorate {
       this.closing.abort(closed());
       this.monitor.close();
     }
-    if (drainMs === 0) for (const stage of [this.drained, this.stopping]) stage.abort(this.closing.signal.reason);
+    if (drainMs === 0) this.stopping.abort(this.closing.signal.reason);
     await this.ended;
   }
 
@@ -693,17 +693,22 @@ export class Quorate {
     checkCall(options, known);
     const request = lockRequest(name, options, this.defaultValue);
     // The work that `close` lets finish may need further locks, but nothing begins that would go on for ever.
-    const { signal: until } = use === "lead" || use === "share" || use === "job" ? this.closing : this.drained;
+    const isEndless = use === "lead" || use === "share" || use === "job";
+    const admission = this.runningWork.admit(isEndless ? "endless" : use === "acquire" ? "handle" : "function");
+    const { signal: until, run: runWork } = admission;
     until.throwIfAborted();
     const wait = new Limit(options, { parent: until, lock: name, timers: this.clock.timers });
     const { backend, joins, logger, outageLog, clock } = this;
     const [stop, isDisconnected] = [this.stopping.signal, (): boolean => this.isDisconnected];
+    this.holding++;
     try {
       return await this.track(
-        call({ use, backend, joins, logger, outageLog, clock, wait, stop, isDisconnected }, request),
+        call({ use, backend, joins, logger, outageLog, clock, wait, stop, isDisconnected, runWork }, request),
       );
     } finally {
+      this.holding--;
       wait.end();
+      admission.end();
     }
   }
 
@@ -772,14 +777,11 @@ export class Quorate {
     const beganMs = performance.now();
     const leftMs = (ofMs = timeoutMs): number => Math.max(0, beganMs + ofMs - performance.now());
     for (const session of this.leases) void session.end();
-    // First wait for the calls in progress, which may need further locks, and then for the work that has begun
-    // meanwhile. If locks could be taken until nothing runs, a loop of `lock` calls would use up all the time, and its
-    // last turn would be cut off.
-    for (const stage of [this.drained, this.stopping]) {
-      const waitMs = leftMs(drainMs);
-      if (waitMs > 0 && this.running.size > 0) await atMost(waitMs, Promise.allSettled(this.running));
-      stage.abort(this.closing.signal.reason);
+    // Nested work may outlast the call that has begun it, so wait again for as long as any lock is in use.
+    while (this.running.size > 0 && leftMs(drainMs) > 0) {
+      if (!(await atMost(leftMs(drainMs), Promise.allSettled(this.running))) || this.holding === 0) break;
     }
+    this.stopping.abort(this.closing.signal.reason);
     // Limit the wait, because the work may ignore its signal, or may itself be waiting for `close`.
     if (this.running.size > 0 && !(await atMost(leftMs(), Promise.allSettled(this.running)))) {
       const consequence = "its locks are no longer renewed, and will expire";

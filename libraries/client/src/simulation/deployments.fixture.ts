@@ -77,7 +77,10 @@ export async function deploying(context: TestContext): Promise<void> {
       await leaders.work(leader, Infinity);
     };
     const useLock = async (): Promise<void> => {
-      const locked = loudly((lock: Lock) => work(holders, lock));
+      const locked = loudly((lock: Lock) => {
+        assert.equal(closedAt, Infinity, "work has begun after close");
+        return work(holders, lock);
+      });
       for (; ; await idle(500)) await q.lock("orders", locked, { ttlMs: TTL_MS }).catch(tolerate);
     };
     const calls = [

@@ -7,6 +7,7 @@ import { once } from "node:events";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
+import { hasCode } from "@quorate/calls";
 import { until } from "@quorate/testkit/wait";
 
 import type { EveryOptions, Lock, Quorate, Run } from "../index.ts";
@@ -244,7 +245,6 @@ const CASES: Readonly<Record<string, Case>> = {
       q.semaphore("drained-pool", 2, work),
       q.every("drained-job", 20, work),
     ];
-    const waiting = q.lock("drained-lock", ({ signal }) => signal.aborted);
     await until(() => working === 4);
     const closing = q.close();
     await Promise.all([
@@ -255,14 +255,7 @@ const CASES: Readonly<Record<string, Case>> = {
     // The end of an `await using` block does not cut the work off either.
     const again = q[Symbol.asyncDispose]();
     finish.abort();
-    assert.deepEqual(await Promise.all([waiting, ...calls, closing, again]), [
-      false,
-      false,
-      false,
-      undefined,
-      undefined,
-      undefined,
-    ]);
+    assert.deepEqual(await Promise.all([...calls, closing, again]), [false, false, undefined, undefined, undefined]);
     assert.deepEqual([working, (await other.list({ prefix: "finished/" })).length], [4, 3]);
     assert.equal((await other.jobs("drained-job"))[0]!.lastRun?.outcome, "succeeded");
     assert.deepEqual(await other.locks({ prefix: "drained-" }), []);
@@ -288,31 +281,28 @@ const CASES: Readonly<Record<string, Case>> = {
     assert.equal((await other.jobs("billing"))[0]!.lastRun?.outcome, "succeeded");
   },
 
-  async "a loop of lock calls does not prolong close, and its last turn is not cut off"({ client }) {
+  async "no work begins after close, whether its call was waiting or comes later"({ client }) {
     const [q, other] = [client(), client()];
-    const turns: boolean[] = [];
-    const [begun, finish] = [new AbortController(), new AbortController()];
-    const turn = async ({ signal }: Lock): Promise<void> => {
-      begun.abort();
-      await once(finish.signal, "abort");
-      await q.get("none");
-      turns.push(signal.aborted);
-    };
-    const loop = async (): Promise<void> => {
-      for (;;) await q.lock("looping", turn);
-    };
-    const { closing, looping, waiting } = await q.lock("before-close", async () => {
-      const closing = q.close({ timeoutMs: 60_000 });
-      // The loop must not be among the calls in progress.
-      await q.get("none");
-      const looping = assert.rejects(loop(), { code: "closed", outcome: "never" });
-      await once(begun.signal, "abort");
-      return { closing, looping, waiting: assert.rejects(q.lock("looping", turn), { code: "closed" }) };
-    });
-    await waiting;
-    finish.abort();
-    await Promise.all([closing, looping]);
-    assert.deepEqual([turns, await other.locks("looping")], [[false], []]);
+    const [begun, finish] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    let late = 0;
+    const work = (): number => late++;
+    const calls = (): Promise<unknown>[] => [
+      q.lock("queued", work),
+      q.lock(["free", "queued"], work),
+      q.semaphore("queued", 2, work),
+      q.acquire("queued").then((lock) => (work(), lock.close())),
+    ];
+    const running = q.lock("queued", ({ signal }) => (begun.resolve(), finish.promise.then(() => signal.aborted)));
+    await begun.promise;
+    const waiting = calls();
+    await until(async () => (await other.locks("queued"))[0]?.waiting === waiting.length);
+    const closing = q.close({ timeoutMs: 60_000 });
+    const ended = Promise.allSettled([...waiting, ...calls(), q.tryLock("unused", work)]);
+    finish.resolve();
+    const codes = (await ended).map((result) => result.status === "rejected" && hasCode(result.reason, "closed"));
+    await closing;
+    assert.deepEqual([late, await running, new Set(codes)], [0, false, new Set([true])]);
+    assert.deepEqual([await other.locks("queued"), await other.locks("free")], [[], []]);
   },
 
   async "a run that fails because its client is closing is interrupted, and can be repeated"({ client }) {

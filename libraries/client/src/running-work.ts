@@ -1,0 +1,78 @@
+/**
+ * Decides which calls may still get a lock while the client closes. Work that is running may need further locks to
+ * finish. Any other call would begin work that has too little time left, so it is refused. The async context tells the
+ * two apart.
+ */
+
+import { AsyncLocalStorage } from "node:async_hooks";
+
+/** The work of one holder. */
+interface Task {
+  readonly owner: RunningWork;
+  isRunning: boolean;
+}
+
+/** What one call that takes locks needs to know about its client's shutdown. */
+export interface Admission {
+  /** Aborts when the call may no longer get its lock. */
+  readonly signal: AbortSignal;
+  /** Runs the call's work, so that the calls which that work makes count as nested. */
+  readonly run: <T>(work: () => T | Promise<T>) => Promise<T>;
+  /** Must be called when the call has ended. */
+  readonly end: () => void;
+}
+
+/** The tasks within which the current code runs. They may belong to several clients, and may have ended since. */
+const context = new AsyncLocalStorage<readonly Task[]>();
+
+export class RunningWork {
+  private readonly closing: AbortSignal;
+  private readonly stopping: AbortSignal;
+  /** The calls that running work has made, each with the tasks that it is nested in. */
+  private readonly nested = new Map<AbortController, readonly Task[]>();
+
+  /**
+   * @param closing - Aborts when `close` is called.
+   * @param stopping - Aborts when running work has to stop too.
+   */
+  constructor(closing: AbortSignal, stopping: AbortSignal) {
+    this.closing = closing;
+    this.stopping = stopping;
+    for (const signal of [closing, stopping]) signal.addEventListener("abort", () => this.refuseUnneeded());
+  }
+
+  /** Call this in the context of the application's call, before any `await`. */
+  admit(use: "function" | "handle" | "endless"): Admission {
+    const outer = runningTasks();
+    const handle = use === "handle" ? { owner: this, isRunning: false } : undefined;
+    // The work under a handle is no function of ours to run: it is the caller's code after its `await`.
+    if (handle !== undefined) context.enterWith([...outer, handle]);
+    const run: Admission["run"] = (work) => this.run(handle ?? { owner: this, isRunning: false }, work);
+    const own = outer.filter(({ owner }) => owner === this);
+    if (use === "endless" || own.length === 0 || this.stopping.aborted) return { signal: this.closing, run, end() {} };
+    const call = new AbortController();
+    this.nested.set(call, own);
+    return { signal: call.signal, run, end: () => void this.nested.delete(call) };
+  }
+
+  private async run<T>(task: Task, work: () => T | Promise<T>): Promise<T> {
+    task.isRunning = true;
+    try {
+      return await context.run([...runningTasks(), task], work);
+    } finally {
+      task.isRunning = false;
+      if (this.closing.aborted) this.refuseUnneeded();
+    }
+  }
+
+  /** Ends the wait of each nested call whose surrounding work has ended, or has to stop. */
+  private refuseUnneeded(): void {
+    for (const [call, tasks] of this.nested) {
+      if (this.stopping.aborted || !tasks.some(({ isRunning }) => isRunning)) call.abort(this.closing.reason);
+    }
+  }
+}
+
+function runningTasks(): readonly Task[] {
+  return context.getStore()?.filter(({ isRunning }) => isRunning) ?? [];
+}
