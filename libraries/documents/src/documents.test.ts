@@ -181,12 +181,17 @@ test("a replacement that the change hook has not stored has an unknown outcome, 
   assert.deepEqual(stored, ["new"]);
 });
 
-test("a start needs exactly one place for the log, and refuses the options that would have no effect there", async () => {
+test("a start needs exactly one place for the log, and refuses the options that would have no effect there", async (t) => {
   const database = "postgres://127.0.0.1:1/none";
   await assert.rejects(Documents.start({ load: () => null, change() {} }), /`database`.*PostgreSQL.*`dataDir`/);
   for (const more of [{ dataDir: "data" }, { members: {} }, { flags: { documentsUnloadMs: 1 } }]) {
     await assert.rejects(Documents.start({ database, ...more }), /has no effect with `database`/);
   }
+  const unset = { database: undefined, dataDir: await newDirectory(t), authenticate };
+  await assert.rejects(
+    Documents.start(unset).then((started) => started.close()),
+    /`database` is undefined.*leave out/,
+  );
   await assert.rejects(Documents.start({ database, flags: { httpPort: 1 } }), /httpPort is not an option/);
   await assert.rejects(Documents.start({ database: "mysql://db", authenticate }), TypeError);
   await assert.rejects(Documents.start({ database, authenticate, signal: AbortSignal.timeout(50) }), {

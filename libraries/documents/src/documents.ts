@@ -16,7 +16,14 @@ import {
 import { DocumentContent } from "@quorate/documents/client";
 import { checkHooks, HOOK_NAMES } from "@quorate/documents/hooks";
 import type { Answer, DocumentServer, DocumentUser, UndeliveredChange } from "@quorate/documents/server";
-import { checkOptionNames, checkText, checkWholeNumber, type OptionNames, refuseOptions } from "@quorate/kernel";
+import {
+  checkFlag,
+  checkOptionNames,
+  checkText,
+  checkWholeNumber,
+  type OptionNames,
+  refuseOptions,
+} from "@quorate/kernel";
 
 import { checkNodeOptionNames, EMBEDDED_OPTIONS } from "@quorate/replica/node/options";
 import { Calls } from "@quorate/replica/open/calls";
@@ -34,6 +41,13 @@ type LoadingCallOptions = CallOptions & {
 };
 
 const LOADING_OPTIONS: OptionNames<LoadingCallOptions> = { signal: true, timeoutMs: true, context: true };
+
+type MoveOptions = CallOptions & {
+  /** Accepts that labelled versions are not copied. They stay in the old log. Default false. */
+  readonly dropLabelledVersions?: boolean | undefined;
+};
+
+const MOVE_OPTIONS: OptionNames<MoveOptions> = { ...CALL_OPTIONS, dropLabelledVersions: true };
 /** Pause before a call asks again whether the log can be reached. */
 const RETRY_MS = 100;
 const MOVE_MS = 3_600_000;
@@ -57,9 +71,9 @@ export class Documents {
    * Starts to serve documents, whose log is in a `database` or in a `dataDir`. With a `dataDir` but no `members`, the
    * node is a cluster of one.
    * @throws TypeError or RangeError that names a wrong option. It is a TypeError if there is neither `authenticate` nor
-   *   a key for tokens, unless `flags.documentsAnonymous` admits everybody, and if `members` is given as undefined. It
-   *   is also one if this process lacks a `load` or `change` hook that the log is used with, or has an additional one.
-   *   The message says how to add or retire a hook on purpose.
+   *   a key for tokens, unless `flags.documentsAnonymous` admits everybody, and if `members` or `database` is given as
+   *   undefined. It is also one if this process lacks a `load` or `change` hook that the log is used with, or has an
+   *   additional one. The message says how to add or retire a hook on purpose.
    * @throws QuorateError `address` if a port is in use, `storage` if the data directory is in use or damaged, `refused`
    *   if the cluster or the database does not accept this node, `unavailable` if the database cannot be reached for 20
    *   s, or `cancelled`.
@@ -322,20 +336,26 @@ export class Documents {
 
   /**
    * Copies all documents, deletions and revocations into another log, to change between a `database` and a `dataDir`.
-   * Versions are not copied. No editor may use either log until the call has resolved.
+   * The target must be empty, except for what an earlier attempt at this move has copied. Versions are not copied. No
+   * editor may use either log until the call has resolved.
    * @param options - `timeoutMs` is an hour by default.
+   * @throws QuorateError `refused`, before anything is copied, if the target has another history, or if a document has
+   *   labelled versions and `dropLabelledVersions` is not set.
    * @throws QuorateError `unavailable` if one of the logs cannot be reached, or `refused` if the target has no room for
    *   a document. The copy may be incomplete then, and it is safe to call again.
    * @example
    * await using target = await Documents.start({ dataDir: "data", authenticate });
    * await documents.moveTo(target);
    */
-  async moveTo(target: Documents, options: CallOptions = {}): Promise<void> {
+  async moveTo(target: Documents, options: MoveOptions = {}): Promise<void> {
     if (!(target instanceof Documents) || target === this) throw new TypeError("moveTo needs another Documents");
-    checkCall(options, CALL_OPTIONS);
+    checkCall(options, MOVE_OPTIONS);
+    const { signal, timeoutMs = MOVE_MS, dropLabelledVersions = false } = options;
+    checkFlag("dropLabelledVersions", dropLabelledVersions);
     target.checkRunning();
-    const limits = { ...options, timeoutMs: options.timeoutMs ?? MOVE_MS };
-    await this.call(limits, (_administration, mayWrite) => this.server.moveTo(target.server, mayWrite));
+    await this.call({ signal, timeoutMs }, (_administration, mayWrite) =>
+      this.server.moveTo(target.server, { mayWrite, dropLabelledVersions }),
+    );
   }
 
   /**

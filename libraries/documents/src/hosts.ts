@@ -54,6 +54,11 @@ export async function startHost(options: DocumentsOptions, { onServer, ...listen
         "documents need a place for their log: pass `database`, the address of a PostgreSQL database, or `dataDir`, a directory on a persistent disk",
       );
     }
+    if ("database" in options) {
+      throw new TypeError(
+        "`database` is undefined, so this instance would keep the documents on its own disk: check the variable that it comes from, or leave out `database` to use `dataDir`",
+      );
+    }
     checkIsAloneOnPurpose(options);
     const node = new Embedded({ ...options, dataDir, name, services: ["documents"] });
     // A member with a new disk has no list of allowed hooks yet, so the members also compare their hooks with each

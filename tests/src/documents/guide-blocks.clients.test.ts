@@ -225,19 +225,21 @@ test("a row that has only JSON or text is neither taken for an empty document no
   await pool.query("ALTER TABLE pages ADD tree jsonb DEFAULT '{}', ADD words text DEFAULT ''");
   const tree = { type: "doc", content: [{ type: "paragraph", content: [{ type: "text", text: "precious" }] }] };
   await pool.query("INSERT INTO pages (id, tree) VALUES ('json', $1), ('new', DEFAULT)", [tree]);
+  await pool.query("INSERT INTO pages (id, tree, data) VALUES ('empty-update', $1, $2)", [tree, Buffer.of(0, 0)]);
   await pool.query("INSERT INTO pages (id, words) VALUES ('text', 'precious')");
   const hooks = postgresHooks(pool, { table: "pages", columns: { name: "id", json: "tree", text: "words" } });
   const change = (document: string) => hooks.change({ document, update: Uint8Array.of(0, 0), version: 1 });
-  for (const document of ["json", "text"]) {
+  for (const document of ["json", "text", "empty-update"]) {
     await assert.rejects(hooks.load({ document }), /has content in "tree" or "words", but none in "data"/);
     await assert.rejects(change(document), /import it first/);
   }
-  assert.equal(await postgres.sql("SELECT count(*)::int FROM pages p WHERE p::text LIKE '%precious%'"), 2);
+  assert.equal(await postgres.sql("SELECT count(*)::int FROM pages p WHERE p::text LIKE '%precious%'"), 3);
   assert.equal(await hooks.load({ document: "new" }), undefined);
-  await change("new");
+  // The second call finds the empty update that the first has written.
+  for (const _ of [1, 2]) await change("new");
 
   await runBlock(blockWith("data IS NULL", DATABASE), { Documents, pool, postgresHooks });
   await pool.query("DROP SCHEMA quorate_documents CASCADE");
   const { content } = await startInstance(t, { database: pool, ...hooks });
-  assert.deepEqual(await content.json("json"), { default: tree });
+  for (const name of ["json", "empty-update"]) assert.deepEqual(await content.json(name), { default: tree });
 });

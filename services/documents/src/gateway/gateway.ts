@@ -55,6 +55,7 @@ export class DocumentGateway {
   readonly administration: Administration;
   readonly rooms: Rooms;
   readonly editing: Editing;
+  readonly loading: Loading;
   readonly opener: DocumentOpener;
   readonly feed: ChangeFeed;
   readonly stateless: Stateless;
@@ -81,16 +82,16 @@ export class DocumentGateway {
     });
     this.unloading = new Unloading(options, log, this.rooms);
     this.hooks = new HookCalls(options);
-    const loading = new Loading(
+    this.loading = new Loading(
       { ...options, onUse: (name) => this.unloading.onUse(name) },
       this.hooks,
       log,
       this.editing,
     );
-    this.opener = new DocumentOpener(options, this.hooks, log, loading);
+    this.opener = new DocumentOpener(options, this.hooks, log, this.loading);
     this.stateless = new Stateless(options, this.rooms, this.hooks);
     this.feed = new ChangeFeed(options, this.hooks, log);
-    this.administration = new Administration({ ...options, loading, feed: this.feed });
+    this.administration = new Administration({ ...options, loading: this.loading, feed: this.feed });
     documents.onAwaited = (name) => this.feed.onAwaited(name);
     documents.onDelivered = (receipt) => this.feed.onDelivered(receipt);
     documents.onUpdate = (name, update) => {

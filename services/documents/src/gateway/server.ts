@@ -20,7 +20,7 @@ import { ContentRequests } from "../requests/content-requests.ts";
 import { answerOverHttp, type RouteOptions } from "../requests/route.ts";
 import type { Peers } from "../rooms/peer-link.ts";
 import { type DocumentsSettings } from "../settings.ts";
-import { move, type MoveEnd } from "../storage/moving.ts";
+import { move, type MoveEnd, type MoveOptions } from "../storage/moving.ts";
 import { CLOSE } from "../wire/channel.ts";
 import { roomOf } from "../wire/room-url.ts";
 import type { Credentials } from "./access.ts";
@@ -174,9 +174,9 @@ export class DocumentServer {
     return this.route.requests.trusted(user, contextText(context));
   }
 
-  /** Copies the documents, deletions and revocations into another server's log, for as long as `mayWrite` holds. */
-  moveTo(target: DocumentServer, mayWrite: () => boolean): Promise<Answer<undefined>> {
-    return move(this.moveEnd, target.moveEnd, mayWrite);
+  /** Copies the documents, deletions and revocations into another server's log. */
+  moveTo(target: DocumentServer, options: MoveOptions): Promise<Answer<undefined>> {
+    return move(this.moveEnd, target.moveEnd, options);
   }
 
   /** Sends a stateless message to all clients of a document. */

@@ -149,7 +149,8 @@ interface SelectedRow {
 /** Returns the SQL condition for a row whose only content is in the `others` columns, which the hooks only write. */
 function needsImport(data: string, others: readonly string[]): string {
   const hasContent = others.map((column) => `${column}::text NOT IN ('', '{}', 'null')`).join(" OR ") || "false";
-  return `CASE WHEN length(${data}) > 0 THEN false ELSE ${hasContent} END`;
+  // An update of two bytes is empty.
+  return `CASE WHEN length(${data}) > 2 THEN false ELSE ${hasContent} END`;
 }
 
 /**

@@ -2,14 +2,20 @@
  * Copies everything but the versions from one log to another, as when an application changes from PostgreSQL to disks.
  * The application's own table cannot carry such a move, because it does not know which documents were deleted, nor
  * whose tokens were revoked.
+ *
+ * A move never merges two histories, because neither log knows which of them is the later one. The target may have
+ * only what an earlier attempt at the same move has copied.
  */
+
+import { includes } from "@quorate/crdt/document";
 
 import type { Answer } from "../gateway/administration.ts";
 import type { DocumentGateway } from "../gateway/gateway.ts";
+import { copyOf } from "../hooks/readable.ts";
 import { STORAGE_FULL } from "../rooms/editing.ts";
 import type { Edit } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
-import { NO_CONTENT } from "./loading.ts";
+import { type LoadFailure, NO_CONTENT } from "./loading.ts";
 
 /** The log that a move reads or writes. */
 export interface MoveEnd {
@@ -17,6 +23,13 @@ export interface MoveEnd {
   readonly documents: DocumentStore;
   /** Lists all documents in the log, deleted ones included. */
   readonly names: () => Promise<readonly string[]>;
+}
+
+export interface MoveOptions {
+  /** Tells whether the caller still waits. */
+  readonly mayWrite: () => boolean;
+  /** Whether the caller accepts that labelled versions stay behind. */
+  readonly dropLabelledVersions: boolean;
 }
 
 interface MovedDocument {
@@ -27,28 +40,40 @@ interface MovedDocument {
   readonly isDeleted: boolean;
   /** Whether the `change` hook has yet to get the document. */
   readonly isUndelivered: boolean;
+  /** Whether it was replaced, restored or deleted in this log, and not only copied or edited. */
+  readonly wasReplaced: boolean;
 }
 
 type Outcome = Answer<undefined>;
+type Failure = Exclude<Outcome, { readonly type: "done" }>;
+type Step = () => Promise<Outcome>;
 
 /** How many documents are copied at once, so that they share the commits of the new log. */
 const AT_ONCE = 16;
 const DONE: Outcome = { type: "done", value: undefined };
-const UNKNOWN: Outcome = { type: "unknown" };
+const UNKNOWN: Failure = { type: "unknown" };
+const USE_EMPTY_LOG =
+  "if the target has the latest edits, go on using it. Otherwise move into an empty log: a new dataDir, or a database after DROP SCHEMA quorate_documents CASCADE";
 
-/**
- * Copies the documents, deletions and revocations. It is safe to repeat after a failure.
- * @param mayWrite - Tells whether the caller still waits.
- */
-export async function move(from: MoveEnd, to: MoveEnd, mayWrite: () => boolean): Promise<Outcome> {
+/** Copies the documents, deletions and revocations. It is safe to repeat after a failure. */
+export async function move(from: MoveEnd, to: MoveEnd, options: MoveOptions): Promise<Outcome> {
+  const { mayWrite, dropLabelledVersions } = options;
+  const [names, present] = await Promise.all([from.names(), to.names()]);
+  const checks = [
+    ...present.map((name) => () => checkHistory(name, from, to)),
+    ...(dropLabelledVersions ? [] : names).map((name) => () => checkVersions(name, from)),
+  ];
+  const checked = await runAll(checks, mayWrite);
+  if (checked.type !== "done") return checked;
   const { administration } = to.gateway;
-  const revocations = from.documents.revocations.all();
-  const steps = [
-    ...revocations.map(({ scope, name }) => () => {
-      return scope === "user" ? administration.revoke(name) : administration.revokeDocument(name);
-    }),
-    ...(await from.names()).map((name) => () => copy(name, from, to)),
-  ].values();
+  const revocations = from.documents.revocations.all().map(({ scope, name }) => () => {
+    return scope === "user" ? administration.revoke(name) : administration.revokeDocument(name);
+  });
+  return runAll([...revocations, ...names.map((name) => () => copy(name, from, to))], mayWrite);
+}
+
+async function runAll(all: readonly Step[], mayWrite: () => boolean): Promise<Outcome> {
+  const steps = all.values();
   let failure: Outcome | undefined;
   const work = async (): Promise<void> => {
     for (const step of steps) {
@@ -62,32 +87,67 @@ export async function move(from: MoveEnd, to: MoveEnd, mayWrite: () => boolean):
   return failure ?? DONE;
 }
 
+/** Refuses the move unless the target's document is a copy of the source's. */
+async function checkHistory(name: string, from: MoveEnd, to: MoveEnd): Promise<Outcome> {
+  const present = await read(to, name);
+  if (present.type !== "done") return present;
+  if (present.value === undefined) return DONE;
+  const original = await read(from, name);
+  if (original.type !== "done") return original;
+  if (original.value !== undefined && isCopy(present.value, original.value)) return DONE;
+  return { type: "refused", reason: `the target has another history of ${name}: ${USE_EMPTY_LOG}` };
+}
+
+async function checkVersions(name: string, from: MoveEnd): Promise<Outcome> {
+  if (!(await catchUp(from, name))) return UNKNOWN;
+  if (from.documents.documents.get(name)?.versions.some(({ label }) => label !== "") !== true) return DONE;
+  const remedy = "save those that you need with content().read, and then pass dropLabelledVersions: true";
+  return { type: "refused", reason: `${name} has labelled versions, which a move does not copy: ${remedy}` };
+}
+
 async function copy(name: string, from: MoveEnd, to: MoveEnd): Promise<Outcome> {
   if (!(await catchUp(from, name))) return UNKNOWN;
   const document = from.documents.documents.get(name);
-  // Only the application has an unloaded document, and the new log will import it from there.
-  if (document === undefined || document.isUnloaded) return DONE;
-  const { schema, isDeleted } = document;
-  const update = from.documents.read(name).encode();
-  return write(to, { name, update, schema, isDeleted, isUndelivered: from.documents.changes.pending.has(name) });
+  // The new log will import an unloaded document from the application. But it would not get a schema that way.
+  if (document?.isUnloaded === true && document.schema === 0) return DONE;
+  const original = await read(from, name);
+  if (original.type !== "done") return original;
+  return original.value === undefined ? DONE : write(to, original.value);
+}
+
+/** Reads a document, after loading it again if it was unloaded. The value is undefined if the log never had it. */
+async function read(end: MoveEnd, name: string): Promise<Answer<MovedDocument | undefined>> {
+  const { documents, gateway } = end;
+  for (;;) {
+    if (!(await catchUp(end, name))) return UNKNOWN;
+    const document = documents.documents.get(name);
+    if (document === undefined) return { type: "done", value: undefined };
+    if (!document.isUnloaded) {
+      const { schema, isDeleted, restores } = document;
+      const [update, isUndelivered] = [documents.read(name).encode(), documents.changes.pending.has(name)];
+      return { type: "done", value: { name, update, schema, isDeleted, isUndelivered, wasReplaced: restores > 0 } };
+    }
+    const failure = await new Promise<LoadFailure | undefined>((resolve) =>
+      gateway.loading.prepare(name, undefined, resolve),
+    );
+    if (failure?.type === "unavailable") return UNKNOWN;
+    if (failure !== undefined) return cannotMove(name, failure.cause ?? failure.reason);
+  }
 }
 
 async function write(to: MoveEnd, { name, update, schema, isDeleted, isUndelivered }: MovedDocument): Promise<Outcome> {
   const { documents, gateway } = to;
   if (!(await catchUp(to, name))) return UNKNOWN;
   if (documents.isDeleted(name)) return DONE;
-  // Store the content as if the `load` hook had returned it, so that neither hook is called for it.
+  const latest = Math.max(schema, documents.documents.get(name)?.schema ?? 0);
+  // Store the content as if the `load` hook had returned it, so that neither hook is called for it. The log ignores it
+  // if an earlier attempt has stored it.
   const load = { type: "row", unloads: documents.unloadsOf(name) } as const;
   const loaded = await store(to, { name, schema: 0, isFirst: false, update, load });
   if (loaded.type !== "done") return loaded;
-  if (!(await catchUp(to, name))) return UNKNOWN;
-  // The log has ignored that content if it had the document already. An edit merges it then. An edit is also what sets
-  // the schema, and makes the `change` hook due.
-  const isMerged = gateway.editing.includes(name, update);
-  if (!isMerged || (!isDeleted && (schema > 0 || isUndelivered))) {
-    const latest = Math.max(schema, documents.documents.get(name)?.schema ?? 0);
-    const edited = await store(to, { name, schema: latest, isFirst: false, update: isMerged ? NO_CONTENT : update });
-    if (edited.type !== "done") return edited;
+  // An edit sets the schema, and makes the `change` hook due.
+  if (!isDeleted && (schema > 0 || isUndelivered)) {
+    return store(to, { name, schema: latest, isFirst: false, update: NO_CONTENT });
   }
   if (!isDeleted) return DONE;
   return new Promise((resolve) =>
@@ -106,8 +166,19 @@ function store({ gateway }: MoveEnd, edit: Edit): Promise<Outcome> {
     gateway.editing.store(edit, (outcome) => {
       if (outcome.type === "stored") return resolve(DONE);
       if (outcome.type === "unknown") return resolve(UNKNOWN);
-      const reason = outcome.type === "full" ? STORAGE_FULL : outcome.reason;
-      resolve({ type: "refused", reason: `${edit.name} cannot be moved: ${reason}` });
+      resolve(cannotMove(edit.name, outcome.type === "full" ? STORAGE_FULL : outcome.reason));
     }),
   );
+}
+
+function isCopy(present: MovedDocument, original: MovedDocument): boolean {
+  // An attempt may have ended between the copy of a deleted document's ids and the deletion. A document that was
+  // deleted and then created again without content has the same ids, so only its replacement tells it apart.
+  const awaitsDeletion = original.isDeleted && !present.wasReplaced;
+  if (present.isDeleted !== original.isDeleted && !awaitsDeletion) return false;
+  return includes(copyOf(present.update), original.update) && includes(copyOf(original.update), present.update);
+}
+
+function cannotMove(name: string, reason: string): Failure {
+  return { type: "refused", reason: `${name} cannot be moved: ${reason}` };
 }

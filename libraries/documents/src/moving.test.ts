@@ -1,0 +1,122 @@
+/** Tests `moveTo` between two logs on disk. The PostgreSQL side is tested in tests/src/documents. */
+
+import assert from "node:assert/strict";
+import { mkdtemp, rm } from "node:fs/promises";
+import os from "node:os";
+import path from "node:path";
+import { test, type TestContext } from "node:test";
+
+import { until } from "@quorate/testkit/wait";
+
+import { type DocumentChange, Documents, type LoadRequest } from "@quorate/package/node";
+
+const OTHER_HISTORY = { code: "refused", outcome: "never", message: /another history of page.*an empty log/ };
+
+async function start(t: TestContext, options: object = {}): Promise<Documents> {
+  const dataDir = await mkdtemp(path.join(os.tmpdir(), "quorate-moving-"));
+  const documents = await Documents.start({ dataDir, authenticate: () => undefined, ...options });
+  t.after(() => documents.close().then(() => rm(dataDir, { recursive: true })));
+  return documents;
+}
+
+/** Starts one log that keeps its documents and one that unloads them, both with hooks for the same table. */
+async function startWithTable(t: TestContext) {
+  const rows = new Map<string, Uint8Array>();
+  const hooks = {
+    load: ({ document }: LoadRequest) => rows.get(document),
+    change: ({ document, update }: DocumentChange) => void rows.set(document, update),
+  };
+  const [keeping, unloading] = await Promise.all([
+    start(t, hooks),
+    start(t, { ...hooks, flags: { documentsUnloadMs: 1 } }),
+  ]);
+  /** Waits until the page has been unloaded. It cannot be read to find that out, because that would load it again. */
+  const unloaded = async (): Promise<void> => {
+    const store = Reflect.get(unloading, "server").moveEnd.documents;
+    await until(() => store.documents.get("page")?.isUnloaded === true);
+  };
+  return { keeping, unloading, unloaded };
+}
+
+test("a move copies a deletion, and can be repeated", async (t) => {
+  const [from, to] = await Promise.all([start(t), start(t)]);
+  for (const name of ["page", "deleted"]) await from.replace(name, { text: "old", map: { list: [1, { a: 2 }] } });
+  for (const name of ["deleted", "never-written"]) await from.delete(name);
+  for (const _ of [1, 2]) await from.moveTo(to);
+  assert.equal(await to.content().text("page"), await from.content().text("page"));
+  const update = (await from.content().read("page"))!;
+  for (const name of ["deleted", "never-written"]) await assert.rejects(to.content().apply(name, update), /deleted/);
+});
+
+test("an interrupted move can be repeated", async (t) => {
+  const [from, to] = await Promise.all([start(t), start(t)]);
+  await from.content().write("page", { text: "kept" }, { schema: 2 });
+  await from.replace("deleted", { text: "old" });
+  await from.delete("deleted");
+  // The target stores the content of both, but neither the schema nor the deletion.
+  const { editing, log } = Reflect.get(to, "server").gateway;
+  const [store, execute] = [editing.store.bind(editing), log.execute.bind(log)];
+  const lose = (reply: (outcome: object) => void): void => reply({ type: "unknown" });
+  const mocks = [
+    t.mock.method(editing, "store", (edit: object, reply: () => void) =>
+      "load" in edit ? store(edit, reply) : lose(reply),
+    ),
+    t.mock.method(log, "execute", (command: { type: string }, reply: () => void) =>
+      command.type === "delete" ? lose(reply) : execute(command, reply),
+    ),
+  ];
+  await assert.rejects(from.moveTo(to), { code: "unavailable", outcome: "unknown" });
+  for (const { mock } of mocks) mock.restore();
+  await from.moveTo(to);
+  await assert.rejects(to.content().write("page", {}, { schema: 1 }), /schema 2/);
+  await assert.rejects(to.content().apply("deleted", (await to.content().read("page"))!), /deleted/);
+});
+
+test("a document that was created again after a move is lost neither by a move back nor by a repetition", async (t) => {
+  for (const content of [{ text: "new" }, {}]) {
+    const [from, to] = await Promise.all([start(t), start(t)]);
+    await from.replace("page", { text: "old" });
+    await from.delete("page");
+    await from.moveTo(to);
+    await to.replace("page", content);
+    await to.replace("other", { text: "not copied" });
+    await assert.rejects(to.moveTo(from), OTHER_HISTORY);
+    assert.equal(await from.content().text("other"), undefined);
+    await assert.rejects(from.moveTo(to), { ...OTHER_HISTORY, message: /another history/ });
+    assert.deepEqual(await to.content().json("page"), content);
+  }
+});
+
+test("a log with an old copy of a document that the other has edited and unloaded is refused", async (t) => {
+  const { keeping, unloading, unloaded } = await startWithTable(t);
+  await keeping.replace("page", { text: "old" });
+  await keeping.moveTo(unloading);
+  await unloading.replace("page", { text: "new" });
+  await unloaded();
+  await assert.rejects(unloading.moveTo(keeping), OTHER_HISTORY);
+  await unloaded();
+  await assert.rejects(keeping.moveTo(unloading), OTHER_HISTORY);
+  assert.equal(await unloading.content().text("page"), "new");
+});
+
+test("an unloaded document keeps its schema, and does not stand in the way of a repetition", async (t) => {
+  const { keeping, unloading, unloaded } = await startWithTable(t);
+  await unloading.content().write("page", { text: "kept" }, { schema: 2 });
+  for (const _ of [1, 2]) {
+    await unloaded();
+    await unloading.moveTo(keeping);
+    await assert.rejects(keeping.content().write("page", {}, { schema: 1 }), /schema 2/);
+  }
+  assert.equal(await keeping.content().text("page"), "kept");
+});
+
+test("a move leaves labelled versions behind only if the caller accepts that", async (t) => {
+  const [from, to] = await Promise.all([start(t), start(t)]);
+  await from.replace("page", { text: "signed" });
+  await from.keep("page", "contract");
+  await assert.rejects(from.moveTo(to), { code: "refused", message: /page has labelled.*dropLabelledVersions: true/ });
+  assert.equal(await to.content().text("page"), undefined);
+  const options = { dropLabelledVersions: true, timeoutMs: 60_000 };
+  await from.moveTo(to, options);
+  assert.equal(await to.content().text("page"), "signed");
+});
