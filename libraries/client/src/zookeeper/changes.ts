@@ -30,7 +30,7 @@ import { Conflicts } from "../conflicts.ts";
 import { bytesOfValue } from "../keys.ts";
 import { OWN_KEYS } from "../own-keys.ts";
 import type { Commit, Committed, Condition, KeyChange } from "../backend.ts";
-import { copyOfAcl, directory, guardedIn, LAST_SEQUENCE, nextSequence } from "./directories.ts";
+import { aclBelow, copyOfAcl, directory, guardedIn, LAST_SEQUENCE, nextSequence } from "./directories.ts";
 import type { Caller } from "./session.ts";
 import { expectOk, keyOf, pathOf, readNodes, readOne, refusal, type TreeNode } from "./tree.ts";
 
@@ -153,7 +153,10 @@ class Attempt {
     }
     // A node can neither change its session nor become persistent, so an existing one is deleted and recreated.
     if (node !== undefined) this.operations.push(remove(path));
-    const acl = copyOfAcl(session, node ?? guardedIn(above, ofParent) ?? (await directory(session, above)));
+    const acl =
+      node === undefined
+        ? await aclBelow(session, guardedIn(above, ofParent) ?? (await directory(session, above)))
+        : copyOfAcl(session, node);
     this.operations.push(create(path, { data, acl, flags: this.isEphemeral ? EPHEMERAL : 0 }));
   }
 

@@ -6,18 +6,25 @@
 import { QuorateError } from "@quorate/calls";
 import {
   type Acl,
+  check,
+  childOf,
   Code,
   create,
   getAcl,
+  multi,
   parentOf,
+  Permission,
   readAclAndStat,
+  readFailure,
+  remove,
   type Reply,
+  setData,
   type Stat,
   sync,
 } from "@quorate/zookeeper/client";
 
 import type { Caller } from "./session.ts";
-import { isMissing, refusal } from "./tree.ts";
+import { expectOk, isMissing, refusal } from "./tree.ts";
 
 /** A node without its data. */
 export interface Guarded {
@@ -32,6 +39,10 @@ export interface Guarded {
  */
 export const LAST_SEQUENCE = "2147483647";
 const READ = { mayRepeat: true };
+/** What the client needs on each node that it creates. Any key may become a directory. */
+const OWN_RIGHTS = Permission.read | Permission.write | Permission.create | Permission.delete;
+/** The servers replace this entry by the identities with which the node's creator has logged in. */
+const CREATOR: Acl[number] = { permissions: OWN_RIGHTS, scheme: "auth", id: "" };
 
 /** Reads the reply to `getAcl`. Returns undefined if the node does not exist. */
 export function guardedIn(path: string, reply: Reply): Guarded | undefined {
@@ -44,10 +55,44 @@ export async function directory(session: Caller, path: string): Promise<Guarded>
     const [, reply] = await session.callAll([sync(path), getAcl(path)], READ);
     const found = guardedIn(path, reply);
     if (found !== undefined) return found;
-    const acl = copyOfAcl(session, await directory(session, parentOf(path)!));
+    const acl = await aclBelow(session, await directory(session, parentOf(path)!));
     const { code } = await session.call(create(path, { data: null, acl }), READ);
     if (code !== Code.ok && code !== Code.nodeExists && code !== Code.noNode) throw refusal(code);
   }
+}
+
+/**
+ * Returns the ACL for a new child: that of its parent, with an entry for the client's own login if the client could
+ * otherwise create the child, but not use it.
+ * @param isQueue - Whether the child is an entry in a lock's queue, which the client must also be able to delete.
+ * @throws QuorateError `refused` if no such ACL keeps others out and lets the client in.
+ */
+export async function aclBelow(session: Caller, parent: Guarded, isQueue: boolean = false): Promise<Acl> {
+  const copy = copyOfAcl(session, parent);
+  // Usually each entry that may create a node has the other rights too, so it does not matter which is the client's.
+  const creators = copy.filter(({ permissions }) => (permissions & Permission.create) !== 0);
+  if (creators.every(({ permissions }) => (permissions & OWN_RIGHTS) === OWN_RIGHTS)) return copy;
+  for (const acl of [copy, [...copy, CREATOR]]) if (!(await locksOut(session, parent.path, acl, isQueue))) return acl;
+  const login = session.user === undefined && !isQueue ? "log in with the user and password options, or " : "";
+  throw new QuorateError(
+    "refused",
+    `this client could create nodes in ${parent.path}, but not change or delete them: ${login}grant it the permissions cdrw there`,
+  );
+}
+
+/**
+ * Asks whether the client would lack a right on a child with this ACL. Only the server knows which entries match the
+ * client, as with the `ip` scheme. The `multi` uses each right once, and changes nothing, because its last check fails.
+ */
+async function locksOut(session: Caller, parent: string, acl: Acl, isQueue: boolean): Promise<boolean> {
+  const path = childOf(parent, "__quorate-probe");
+  const child = childOf(path, "child");
+  const uses = [setData(path, ""), create(child), remove(child), check(path, 1), ...(isQueue ? [remove(path)] : [])];
+  const reply = await session.call(multi(create(path, { acl }), ...uses, check(child)), READ);
+  expectOk(reply);
+  const { index, code } = readFailure(reply.body)!;
+  // If the client cannot even create the child, the real attempt reports why.
+  return code === Code.invalidAcl || (code === Code.noAuth && index > 0);
 }
 
 /**

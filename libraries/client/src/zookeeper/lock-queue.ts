@@ -37,7 +37,7 @@ import { entriesPrefix, lockNameOf, queueKey } from "../lock-keys.ts";
 import { type LockStatus, Place, type QueueEntry, RELEASE_MS, statusOf, WATCH_AFTER_MS } from "../queue.ts";
 import type { LockRequest, OnFailure } from "../backend.ts";
 import { lostLock } from "../validity.ts";
-import { copyOfAcl, directory as ensureDirectory, guardedIn, LAST_SEQUENCE, nextSequence } from "./directories.ts";
+import { aclBelow, directory as ensureDirectory, guardedIn, LAST_SEQUENCE, nextSequence } from "./directories.ts";
 import { BACKGROUND, type Node, queueIn, QueueView, SEQUENCE } from "./queue-view.ts";
 import type { Caller, EnsembleSession } from "./session.ts";
 import type { SharedSession } from "./shared-session.ts";
@@ -107,7 +107,7 @@ export class OwnEntry {
       const queue = guardedIn(directory, replies.at(-2)!);
       if (queue !== undefined && nextSequence(queue.stat) === LAST_SEQUENCE) await this.restartNumbers();
       const parent = queue ?? guardedIn(above, replies.at(-1)!) ?? (await ensureDirectory(session, above));
-      const acl = copyOfAcl(session, parent);
+      const acl = await aclBelow(session, parent, queue !== undefined);
       const operations: Operation[] = [create(start, { data, acl, flags: EPHEMERAL | SEQUENTIAL })];
       if (queue === undefined || (list !== undefined && isMissing(list))) {
         operations.unshift(create(directory, { data: null, acl, flags: CONTAINER }));

@@ -2,7 +2,7 @@
  * The client side of ZooKeeper's protocol: connections and packets. Error handling and retries are left to the caller.
  */
 
-export type { Acl } from "../state/acl.ts";
+export { type Acl, Permission } from "../state/acl.ts";
 export { Code } from "../state/errors.ts";
 export type { Stat } from "../state/node-table.ts";
 export { childOf, isValidPath, parentOf, ROOT } from "../state/paths.ts";
