@@ -105,5 +105,9 @@ test("a schema in PostgreSQL's address is refused, because the client would igno
   for (const address of [connectionString, { options: { connectionString }, totalCount: 0 }]) {
     assert.throws(() => connect(address), /schema=staging.*a database of its own/);
   }
+  for (const name of ["search_path", "currentSchema"]) {
+    assert.throws(() => connect(`postgres://db/shop?${name}=staging`), /=staging.*a database of its own/);
+    assert.equal(readAddresses(`postgres://db/shop?${name}=public,extensions`).protocol, "postgres");
+  }
   assert.equal(readAddresses("postgres://db/shop?schema=public").protocol, "postgres");
 });

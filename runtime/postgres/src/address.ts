@@ -100,17 +100,19 @@ export function withLogin(server: Server, { user, password, tls }: Login): Serve
 }
 
 /**
- * Refuses Prisma's `schema` parameter in the address of a part whose tables have a fixed schema. Teams use it to keep
- * staging and production apart in one database, and those would share our tables without noticing.
- * @throws TypeError if a server's address names another schema than `public`.
+ * Refuses the parameters with which Prisma and other drivers choose a schema, in the address of a part whose tables
+ * have a fixed one. `pg` ignores them, so the server cannot report them as it does for search-path.ts.
+ * @throws TypeError if a server's address names another schema than `public` first.
  */
 export function refuseSchema(servers: readonly Server[]): void {
   for (const { settings } of servers) {
-    const [, schema = "public"] = /[?&]schema=([^&]*)/.exec(settings().connectionString ?? "") ?? [];
-    if (schema === "public") continue;
-    throw new TypeError(
-      `the address has schema=${schema}, but all users of a database share Quorate's tables: give each environment a database of its own, and remove the parameter`,
-    );
+    const address = settings().connectionString ?? "";
+    for (const [, name, schemas = ""] of address.matchAll(/[?&](schema|search_path|currentSchema)=([^&]*)/g)) {
+      if (/^public($|,|%2c)/i.test(schemas)) continue;
+      throw new TypeError(
+        `the address has ${name}=${schemas}, but all users of a database share Quorate's tables: give each environment a database of its own, and remove the parameter`,
+      );
+    }
   }
 }
 

@@ -31,6 +31,7 @@ import { Connection, loadDriver, type Wait } from "./connection.ts";
 import { loginFailure, needsTables, queryFailure, sqlStateOf } from "./failures.ts";
 import { Pool, type PoolSize } from "./pool.ts";
 import { firstUseStatement, schemaAdvice, type Tables } from "./tables.ts";
+import { refuseSearchPath } from "./search-path.ts";
 import { Semaphore } from "./semaphore.ts";
 
 export interface QueryOptions extends Pick<RunOptions, "effect" | "isBackground" | "signal"> {
@@ -364,10 +365,11 @@ export class Database {
       });
       this.connections.add(connection);
       await connection.open(wait);
+      await refuseSearchPath(connection, wait);
       return connection;
     } catch (error) {
       connection?.close();
-      throw loginFailure(server.endpoint, error);
+      throw error instanceof QuorateError ? error : loginFailure(server.endpoint, error);
     }
   }
 }

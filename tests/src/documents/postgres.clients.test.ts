@@ -12,6 +12,7 @@ import { PostgresServer } from "@quorate/testkit/peers/postgres";
 import { TcpProxy } from "@quorate/testkit/proxy";
 import { until } from "@quorate/testkit/wait";
 import pg from "pg";
+import { connect } from "quorate";
 import { Documents, type Hooks, postgresHooks } from "quorate/node";
 import { schemaStatements } from "quorate/schema";
 import * as Y from "yjs";
@@ -195,6 +196,13 @@ test("a move to a disk and back keeps documents, schemas, deletions and revocati
   const onDisk = await startInstance(t, { dataDir, ...hooks });
   await check(onDisk);
 
+  await onDisk.documents.replace("changed", { text: "deleted on the disk" });
+  const former = await startInstance(t, { database, ...hooks });
+  await former.content.text("changed");
+  await onDisk.documents.delete("changed");
+  await assert.rejects(onDisk.documents.moveTo(former.documents), /another history of changed.*DROP SCHEMA/);
+  await former.documents.close();
+
   await sql("DROP SCHEMA quorate_documents CASCADE; TRUNCATE public.documents");
   const back = await startInstance(t, { database, ...hooks });
   await onDisk.documents.moveTo(back.documents);
@@ -202,6 +210,37 @@ test("a move to a disk and back keeps documents, schemas, deletions and revocati
   await back.content.write("deleted", { text: "new" });
   await (await back.open("deleted", { doc: away.doc, token: tokenOf("ann") })).shows("new");
   assert.equal(await back.content.text("deleted"), "new");
+});
+
+test("a connection that chooses its own search path is refused, for keys and for documents", async (t) => {
+  const { database, sql } = await legacyDatabase(t);
+  await sql("CREATE SCHEMA staging AUTHORIZATION app");
+  await using production = connect(database);
+  await production.put("environment", "production");
+  const poolWith = (options: pg.PoolConfig): pg.Pool => {
+    const pool = new pg.Pool({ connectionString: database, ...options });
+    atEnd(t, () => pool.end());
+    return pool;
+  };
+  const withOptions = (options: string): string => `${database}?options=${encodeURIComponent(options)}`;
+  const refusal = { code: "refused", message: /search_path to (staging|missing).*a database of its own.*without/ };
+  for (const address of [
+    withOptions("-c search_path=staging"),
+    withOptions("--search-path=missing"),
+    poolWith({ options: "-c search_path=staging,public" }),
+    poolWith({ onConnect: (client) => client.query("SET search_path = staging") }),
+  ]) {
+    await using staging = connect(address);
+    await assert.rejects(staging.get("environment"), refusal);
+    await assert.rejects(Documents.start({ database: address, authenticate: () => undefined }), refusal);
+  }
+
+  // A default of the role or the database is the same for all who log in as that role.
+  await sql(`ALTER ROLE app IN DATABASE ${new URL(database).pathname.slice(1)} SET search_path = staging`);
+  for (const address of [database, withOptions("-c work_mem=8MB"), withOptions("-c search_path=public,staging")]) {
+    await using q = connect(address);
+    assert.equal(await q.get("environment"), "production");
+  }
 });
 
 test("no statement's text has a document's name, content, user or context", async (t) => {
