@@ -18,3 +18,17 @@ test("permissions may name only a list to which a stranger cannot add itself", a
   await file.setAcl(acl);
   await assert.rejects(cell.read("/x"), { reason: "permission" });
 });
+
+test("a list cannot vanish while other files name it, because anybody could then create it again", async (t) => {
+  const cell = new Chubby({ endpoints: [await startCell(t)], settings: SETTINGS });
+  closeFirst(t, cell);
+  const acl = { read: "team", write: "team", change: "team" };
+  const list = await cell.open("/acl/team", { create: "must", contents: "*", acl });
+  const secret = await cell.open("/secret", { create: "must", acl });
+  await assert.rejects(list.delete(), { reason: "badRequest", message: /\/acl\/team.*write an empty list/ });
+  await secret.delete();
+  await list.delete();
+
+  const ephemeral = { create: "must", contents: "*", acl, isEphemeral: true } as const;
+  await assert.rejects(cell.open("/acl/team", ephemeral), { reason: "badRequest", message: /is ephemeral/ });
+});
