@@ -18,7 +18,7 @@ QUORATE_DATA_DIR=/var/lib/quorate quorate serve
 quorate serve --config quorate.json    # the file contains { "dataDir": "/var/lib/quorate" }
 \`\`\`
 
-A flag overrides a variable, and a variable overrides the file. You can also name the file in \`QUORATE_CONFIG\`. A variable that begins with \`QUORATE_\` and that Quorate does not know gets a warning.
+A flag overrides a variable, and a variable overrides the file. You can also name the file in \`QUORATE_CONFIG\`. A variable that begins with \`QUORATE_\` and that Quorate does not know gets a warning. An empty variable is refused, unless a flag or the file gives the setting, or its default is a number.
 
 - \`quorate serve\` accepts every flag on this page.
 - \`quorate up\` starts several nodes, so it does not accept the flags marked with †, which apply to a single node.

@@ -71,12 +71,27 @@ test("flags override variables, variables the file, and the file the defaults", 
   });
 });
 
-test("a variable can name the file, and an empty variable is unset", () => {
+test("a variable can name the file, and an empty variable for a number is unset", () => {
   withFile('{"portBase": 3000}', (file) => {
     const environment = { QUORATE_CONFIG: file, QUORATE_PORT_BASE: "" };
     const { values } = resolve(["portBase"], { flags: {}, environment, file: undefined });
     assert.equal(values.portBase, 3000);
   });
+});
+
+test("an empty variable is refused where the default would found a cluster or leave out a protection", () => {
+  const names = ["cluster", "join", "clusterToken", "peerCertFile", "clientCertAuth", "operatorTokenFile"];
+  for (const name of [...names, "chubbyTokensFile", "chubbyAnonymous", "documentsTokenIssuer", "config"]) {
+    const environment = { [variableOf(name)]: "" };
+    const table = { ...nodeTable, ...Object.assign({}, ...catalogue.map(({ settings }) => settings)) };
+    const message = refusal(() => resolveSettings(table, { flags: base, environment }));
+    assert.equal(message, `${variableOf(name)} is empty: give it a value, or unset it to use the default`);
+  }
+  const environment = { QUORATE_CLUSTER_TOKEN: "" };
+  const tokenOf = (sources: Sources): string =>
+    resolve(["clusterToken"], { ...sources, environment }).values.clusterToken;
+  assert.equal(tokenOf({ flags: { clusterToken: "flag" } }), "flag");
+  withFile('{"clusterToken": "file"}', (file) => assert.equal(tokenOf({ flags: {}, file }), "file"));
 });
 
 test("the error for an invalid value contains its source and the allowed values", () => {

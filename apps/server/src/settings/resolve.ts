@@ -43,6 +43,7 @@ export function resolveSettings<T extends object>(
   { flags, environment = {}, file, presets = {} }: Sources,
   fallbacks?: Readonly<Partial<T>>,
 ): Resolved<T> {
+  if (file === undefined) refuseEmpty("QUORATE_CONFIG", environment);
   const path = file ?? environment["QUORATE_CONFIG"] ?? "";
   const config = path === "" ? {} : readConfig(path);
   const sources = new Map<keyof T, string>();
@@ -52,6 +53,9 @@ export function resolveSettings<T extends object>(
     const preset = name in presets ? { source: `--${kebab(name)}`, value: presets[name] } : undefined;
     const found = find(name, { flags, environment, config, path }) ?? preset;
     if (found === undefined) {
+      // The default of a number is harmless, while that of a list, a file or a switch may be a cluster of one, or a
+      // missing protection.
+      if (typeof table[name].fallback !== "number") refuseEmpty(variableOf(name), environment);
       values[name] = fallbacks?.[name] ?? defaultOf(name, table[name]);
     } else {
       sources.set(name, found.source);
@@ -84,10 +88,17 @@ function find(name: string, { flags, environment, config, path }: Places): Found
   if (flag !== undefined) return { source: `--${kebab(name)}`, value: flag };
   const variable = variableOf(name);
   const value = environment[variable];
-  // An empty variable counts as unset, as is usual in shells and unit files.
+  // An empty variable does not override the configuration file.
   if (value !== undefined && value !== "") return { source: variable, value };
   if (Object.hasOwn(config, name)) return { source: `"${name}" in ${path}`, value: config[name] };
   return undefined;
+}
+
+/** An empty variable usually comes from a template whose value is missing. */
+function refuseEmpty(variable: string, environment: Places["environment"]): void {
+  if (environment[variable] !== "") return;
+  const reason = `${variable} is empty: give it a value, or unset it to use the default`;
+  throw new ServerError({ code: "settings", reason });
 }
 
 function check<T>({ allowed, parse }: Setting<T>, { source, value }: Found): T {
