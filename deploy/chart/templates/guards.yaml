@@ -10,9 +10,22 @@
 {{- end }}
 
 {{- $settings := include "quorate.installedSettings" . }}
-{{- /* Releases that are rendered without the API server supply their own operator token, and may be running without TLS. */}}
-{{- if and .Values.operatorTokenSecret (not (or $settings .Values.tls.memberSecret (hasKey .Values.tls "enabled"))) }}
-{{- fail "with operatorTokenSecret, also set tls.enabled, because Argo CD and helm template cannot see whether the cluster already runs without TLS: true for a new cluster, or false to keep one that has none" }}
+{{- /* A release that is rendered without the API server may be running without TLS. It shows by being an upgrade, or by supplying its own operator token. */}}
+{{- if and (or .Release.IsUpgrade .Values.operatorTokenSecret) (not (or $settings .Values.tls.memberSecret (hasKey .Values.tls "enabled"))) }}
+{{- fail (printf "with %s, also set tls.enabled, because Argo CD and helm template cannot see whether the cluster already runs without TLS: true for a new cluster or one with TLS, or false to keep one that has none" (.Release.IsUpgrade | ternary "an upgrade" "operatorTokenSecret")) }}
+{{- end }}
+
+{{- /* The members refuse these settings too, but only when the first of them has been restarted. */}}
+{{- if has "documents" .Values.services }}
+{{- $own := .Values.settings }}
+{{- if not (or $own.documentsKeyFile $own.documentsJwksUrl $own.documentsAuthenticateUrl (has (toString $own.documentsAnonymous) (list "true" "yes" "1"))) }}
+{{- fail "documents need a way to decide who gets in: set settings.documentsKeyFile, settings.documentsJwksUrl or settings.documentsAuthenticateUrl. To let everybody read, change and empty all documents, set settings.documentsAnonymous=true" }}
+{{- end }}
+{{- range $setting, $needed := dict "documentsJwksUrl" "documentsTokenAudience" "documentsAuthenticateUrl" "documentsHookKeyFile" }}
+{{- if and (get $own $setting) (not (get $own $needed)) }}
+{{- fail (printf "settings.%s needs settings.%s: see docs/reference/settings.md" $setting $needed) }}
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{- if gt (dig "status" "readyReplicas" 0 $running | int) 0 }}

@@ -67,6 +67,27 @@ test("values that would do harm or have no effect are refused", async () => {
   await assert.rejects(render("operatorTokenSecret=a"), /also set tls.enabled/);
 });
 
+test("an upgrade that cannot see the installed release must say whether that has TLS", async () => {
+  await assert.rejects(render("members=3", "--is-upgrade"), /set tls.enabled/);
+  for (const value of [true, false]) await render(`tls.enabled=${value}`, "--is-upgrade");
+});
+
+test("documents are refused with settings on which the members would not start", async () => {
+  const documents = (settings: readonly string[]) =>
+    render(["services={documents}", ...settings.map((each) => `settings.documents${each}`)].join());
+  for (const settings of [[], ["Anonymous=false"], ["Anonymous=no"], ["KeyFile="]])
+    await assert.rejects(documents(settings), /settings.documentsKeyFile.*settings.documentsAnonymous/);
+  await assert.rejects(documents(["JwksUrl=https://id.example"]), /needs settings.documentsTokenAudience/);
+  await assert.rejects(documents(["AuthenticateUrl=https://app.example"]), /needs settings.documentsHookKeyFile/);
+  for (const settings of [
+    ["Anonymous=true"],
+    ["KeyFile=/key"],
+    ["JwksUrl=https://id.example", "TokenAudience=app"],
+    ["AuthenticateUrl=https://app.example", "HookKeyFile=/key"],
+  ])
+    await documents(settings);
+});
+
 test("growing restarts no running member, but a changed setting does", async () => {
   const usual = templateIn(await render("members=3"));
   assert.deepEqual(templateIn(await render("members=5")), usual);
