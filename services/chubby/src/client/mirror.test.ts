@@ -120,6 +120,20 @@ for (const [path, readers] of [
   });
 }
 
+test("a mirror that starts removes an up-to-date copy of a file that has a read ACL", async (t) => {
+  const { source, target, start } = await twoCells(t);
+  const acl = { read: "some", write: "some", change: "some" };
+  await source.open("/acl/some", { create: "must", contents: "*", acl });
+  await source.open("/config/key", { create: "must", contents: "secret", acl });
+  await target.open("/copy/key", { create: "must", contents: "secret" });
+  // The mirror removes this file after it has dealt with all files of the source.
+  await target.open("/copy/surplus", { create: "must" });
+  const stop = start("/config");
+  await until("the directory is mirrored", async () => (await target.read("/copy/surplus")) === undefined);
+  await stop();
+  assert.equal(await target.read("/copy/key"), undefined);
+});
+
 test("the copy of a single file is removed with it", async (t) => {
   const { source, target, start } = await twoCells(t);
   const file = await source.open("/motd", { create: "must" });

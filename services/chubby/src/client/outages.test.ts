@@ -91,6 +91,25 @@ for (const lockDelayMs of [0, 1]) {
   });
 }
 
+test("a leader that asks again during a jeopardy keeps its earlier lock for that lock's delay", async (t) => {
+  const { cell, other, events, skip } = await setUp(t);
+  const lockDelayMs = 54_321;
+  const first = await cell.lock("/x", { lockDelayMs });
+  const reconnect = cutOff(cell);
+  await skip(settings.leaseMs, "jeopardy");
+  const timers = t.mock.method(globalThis, "setTimeout");
+  const again = cell.lock("/x");
+  const delay = timers.mock.calls.find((call) => call.arguments[1] === lockDelayMs);
+  timers.mock.restore();
+  reconnect();
+  await until("safe", () => events.includes("safe"));
+  await until("the call waits", async () => (await other.lockStatus("/x")).waiting === 1 || delay === undefined);
+  assert.ok(delay !== undefined && (await other.check(first.sequencer)), "the earlier lock was released at once");
+  clearTimeout(delay.result);
+  delay.arguments[0]();
+  assert.deepEqual([(await again).isHeld, await other.check(first.sequencer)], [true, false]);
+});
+
 test("concurrent calls of one client hold a lock one after the other", async (t) => {
   const { cell } = await setUp(t);
   let last = 0;
