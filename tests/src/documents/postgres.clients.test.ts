@@ -217,7 +217,7 @@ test("a connection that chooses its own search path is refused, for keys and for
   await sql("CREATE SCHEMA staging AUTHORIZATION app");
   await using production = connect(database);
   await production.put("environment", "production");
-  const poolWith = (options: pg.PoolConfig): pg.Pool => {
+  const poolWith = (options: object): pg.Pool => {
     const pool = new pg.Pool({ connectionString: database, ...options });
     atEnd(t, () => pool.end());
     return pool;
@@ -228,7 +228,7 @@ test("a connection that chooses its own search path is refused, for keys and for
     withOptions("-c search_path=staging"),
     withOptions("--search-path=missing"),
     poolWith({ options: "-c search_path=staging,public" }),
-    poolWith({ onConnect: (client) => client.query("SET search_path = staging") }),
+    poolWith({ onConnect: (client: pg.Client) => client.query("SET search_path = staging") }),
   ]) {
     await using staging = connect(address);
     await assert.rejects(staging.get("environment"), refusal);
