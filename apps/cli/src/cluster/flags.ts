@@ -1,5 +1,6 @@
 /** Flags and help texts that commands share. */
 
+import { ServerError } from "@quorate/server/settings";
 import type { Command } from "commander";
 
 import { withPort } from "./either-port.ts";
@@ -61,6 +62,10 @@ function takingEitherPort(command: Command, wanted: "http" | "etcd"): Command {
   return command.hook("preAction", async () => {
     const flags = command.opts<ClusterFlags>();
     const list = flags.endpoints ?? defaultEndpoints(flags);
+    if (list === "" && flags.endpoints === undefined) {
+      const reason = "QUORATE_ENDPOINTS is empty: give it a value, or unset it to use the cluster on this machine";
+      throw new ServerError({ code: "settings", reason });
+    }
     if (list) command.setOptionValue("endpoints", await withPort(wanted, list, flags));
   });
 }
