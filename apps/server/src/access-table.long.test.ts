@@ -185,7 +185,7 @@ test("a node that requires certificates serves no client without one, even on it
   const authority = new Authority("authority");
   const { cert, key } = authority.issue({ names: ["n1", "127.0.0.1"] });
   const files = { certFile: file(cert), keyFile: file(key), trustedCaFile: file(authority.pem) };
-  const addresses = await start(t, { ...files, clientCertAuth: true });
+  const addresses = await start(t, { ...files, clientCertAuth: true, documentsAnonymous: true });
   for (const [port, address] of Object.entries(addresses)) {
     // DNS has no credentials, and serves only files that every client may read.
     if (port === "peer" || port === "dns") continue;
