@@ -65,3 +65,10 @@ test("a transaction that is cancelled after a conflict has certainly written not
   const work = (tx: Transaction): void => (++attempts === 1 ? tx.put("a", "1") : stop.abort());
   await assert.rejects(writes.transact(work, { signal: stop.signal }), { code: "cancelled", outcome: "never" });
 });
+
+test("without snapshots, a transaction that only reads one key needs no validation", async () => {
+  const read = async (): Promise<State> => ({ revision: 1, entries: [] });
+  const commit = () => assert.fail("one read is consistent by itself");
+  const writes = new Writes({ hasSnapshots: false, read, commit } as unknown as Backend);
+  assert.equal(await writes.transact((tx) => tx.get("a")), undefined);
+});

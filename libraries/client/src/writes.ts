@@ -100,19 +100,22 @@ export class Writes {
   private async retry<T>(work: (transaction: Transaction) => T | Promise<T>, limit: Limit | undefined): Promise<T> {
     const conflicts = new Conflicts(limit);
     const turns = turnsOf.getOrInsertComputed(this.backend, () => new Turns());
-    // A transaction that begins with a contested key lines up at once, or it would spoil the current turn.
-    const lineUp = (key: string): Promise<void> | undefined =>
-      turns.has(key) && !conflicts.hasTurn ? conflicts.takeTurn(turns, [key]) : undefined;
     try {
       for (;;) {
-        const attempt = new Attempt(this.backend, limit, lineUp);
+        const attempt = new Attempt(this.backend, limit);
         const outcome = await settled(() => work(attempt));
         if (outcome.type === "ended") attempt.seal();
+        // A commit out of turn would spoil the current turn. Only now is it known whether the transaction writes.
+        const contested = attempt.contestedKeys();
+        if (attempt.isWrite && !conflicts.hasTurn && contested.some((key) => turns.has(key))) {
+          await conflicts.takeTurn(turns, contested);
+          continue;
+        }
         if (await this.takesEffect(attempt, outcome.type === "failed", limit)) {
           if (outcome.type === "failed") throw outcome.error;
           return outcome.value;
         }
-        await conflicts.wait([turns, attempt.contestedKeys()]);
+        await conflicts.wait([turns, contested]);
       }
     } finally {
       conflicts.end();
@@ -128,7 +131,8 @@ export class Writes {
     const conditions = attempt.conditions();
     const changes = hasFailed ? [] : attempt.changes();
     // On a backend with snapshots, all reads came from one revision, so a read-only transaction needs no validation.
-    const isConsistent = this.backend.hasSnapshots || conditions.length === 0;
+    // Nor does a single read.
+    const isConsistent = this.backend.hasSnapshots || conditions.length === 0 || attempt.reads === 1;
     const needsLock = this.guard !== undefined && !hasFailed;
     if (isConsistent && changes.length === 0 && !needsLock) return true;
     if (changes.length > 0 || needsLock) checkLimits(changes, conditions, this.guard?.places.length ?? 0);
@@ -195,9 +199,10 @@ const AWAIT = "await everything that the function starts, which forEach does not
 class Attempt implements Transaction {
   /** Whether a read has failed because the revision of the first read was compacted meanwhile. */
   isCompacted = false;
+  /** The number of reads that were sent. */
+  reads = 0;
   private readonly backend: Backend;
   private readonly limit: Limit | undefined;
-  private readonly beforeFirstRead: (key: string) => Promise<void> | undefined;
   private readonly observed = new Map<string, Observed>();
   /** The buffered writes, by key. A value of undefined means that the key is deleted. */
   private readonly written = new Map<string, string | Uint8Array | undefined>();
@@ -207,9 +212,7 @@ class Attempt implements Transaction {
   /** Whether the function has returned, so that a further write would be lost. */
   private isSealed = false;
 
-  /** @param beforeFirstRead - Gets the first key that is read. That read waits for its result. */
-  constructor(backend: Backend, limit: Limit | undefined, beforeFirstRead: (key: string) => Promise<void> | undefined) {
-    this.beforeFirstRead = beforeFirstRead;
+  constructor(backend: Backend, limit: Limit | undefined) {
     this.limit = limit;
     this.backend = backend;
   }
@@ -225,6 +228,7 @@ class Attempt implements Transaction {
     if (known !== undefined) return known.value;
     const read = this.read(key, this.first);
     this.first ??= read;
+    this.reads++;
     this.pendingReads++;
     const [entry] = (await read.finally(() => this.pendingReads--)).entries;
     // If a concurrent read of the same key finished first, keep the value that it saw. On a backend without snapshots
@@ -261,12 +265,16 @@ class Attempt implements Transaction {
 
   private async read(key: string, first: Promise<State> | undefined): Promise<State> {
     try {
-      if (first === undefined) await this.beforeFirstRead(key);
       return await this.backend.read(key, (await first)?.revision, this.limit);
     } catch (error) {
       this.isCompacted ||= hasCode(error, "compacted");
       throw error;
     }
+  }
+
+  /** Whether the function has returned, and has changes to commit. */
+  get isWrite(): boolean {
+    return this.isSealed && this.written.size > 0;
   }
 
   /**

@@ -12,7 +12,11 @@ import type { Page, Read, Store, StoreOptions } from "./store.ts";
 interface Pending {
   readonly read: Read;
   readonly options: StoreOptions;
-  readonly timeoutMs: number;
+  /**
+   * Reads of one kind have timeouts that differ by less than a factor of two. Only they share a batch, because it is
+   * retried as a whole, and its timeout decides how long each attempt may hang.
+   */
+  readonly kind: number;
   /** When the read's timeout ends, on the clock of `performance.now`. */
   readonly deadline: number;
   readonly resolve: (answer: Page | "compacted") => void;
@@ -26,7 +30,7 @@ const BATCH_WAIT_MS = 250;
 export class Reads {
   private readonly store: Store;
   private readonly timeoutMs: number;
-  private readonly waiting: Pending[] = [];
+  private waiting: Pending[] = [];
   private isSending = false;
 
   constructor(store: Store, timeoutMs: number) {
@@ -37,7 +41,8 @@ export class Reads {
   add(read: Read, options: StoreOptions): Promise<Page | "compacted"> {
     return new Promise((resolve, reject) => {
       const timeoutMs = requestMs(this.timeoutMs, options.limit);
-      this.waiting.push({ read, options, timeoutMs, deadline: performance.now() + timeoutMs, resolve, reject });
+      const kind = timeoutMs === this.timeoutMs ? 0 : Math.ceil(Math.log2(timeoutMs / this.timeoutMs));
+      this.waiting.push({ read, options, kind, deadline: performance.now() + timeoutMs, resolve, reject });
       this.wake();
     });
   }
@@ -53,16 +58,19 @@ export class Reads {
     this.isSending = false;
   }
 
-  /** Removes the next batch from the waiting reads. They have the same timeout, because they are retried together. */
+  /** Removes the next batch from the waiting reads: the oldest one, and others of its kind. */
   private take(): readonly Pending[] {
-    const { waiting } = this;
-    const end = waiting.findIndex(({ timeoutMs }, index) => index === MAX_READS || timeoutMs !== waiting[0]!.timeoutMs);
-    return waiting.splice(0, end < 0 ? waiting.length : end);
+    const { kind } = this.waiting[0]!;
+    const batch: Pending[] = [];
+    const rest: Pending[] = [];
+    for (const each of this.waiting) (each.kind === kind && batch.length < MAX_READS ? batch : rest).push(each);
+    this.waiting = rest;
+    return batch;
   }
 
   private async send(batch: readonly Pending[]): Promise<void> {
     try {
-      const timeoutMs = Math.ceil(batch.at(-1)!.deadline - performance.now());
+      const timeoutMs = Math.ceil(Math.max(...batch.map(({ deadline }) => deadline)) - performance.now());
       if (timeoutMs <= 0)
         throw new QuorateError("unavailable", "the database has not finished the earlier reads in time");
       const isBackground = batch.every(({ options }) => options.isBackground === true);
