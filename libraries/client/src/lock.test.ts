@@ -94,3 +94,14 @@ test("a lock counts as lost once close has stopped waiting for its work", async 
     { code: "lost", outcome: "unknown" },
   );
 });
+
+test("the work of several locks does not begin if only one of them may have ended", async () => {
+  const places = [heldPlace(1), heldPlace(2)];
+  const [{ state } = assert.fail()] = places;
+  const q = clientWith(async () => {
+    state.isCertain = places.length === 2;
+    return places.shift()!.place;
+  });
+  const locked = q.lock(["a", "b"], () => assert.fail("another client may hold the first lock"));
+  await assert.rejects(locked, { code: "lost", outcome: "never" });
+});

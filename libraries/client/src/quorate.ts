@@ -24,9 +24,7 @@ import { type Clock, REAL_CLOCK, TEST_CLOCK } from "./clock.ts";
 import { ConnectionMonitor, type ConnectionState } from "./connection-state.ts";
 import { Alarms } from "./jobs/alarms.ts";
 import { runGroup } from "./jobs/buckets.ts";
-import { every } from "./jobs/every.ts";
-import { JobKeys } from "./jobs/job-keys.ts";
-import { jobPath } from "./jobs/keys.ts";
+import { every, retire } from "./jobs/every.ts";
 import { jobsNamed } from "./jobs/listing.ts";
 import type { CronSchedule } from "./jobs/schedule.ts";
 import {
@@ -507,14 +505,13 @@ export class Quorate {
    * Forgets a job of {@link every} that no instance schedules any more, and returns whether it was known. A later job
    * with the same name then counts as new. If an instance still schedules it, it comes back at its next due time.
    * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`,
-   *   the job may have been forgotten. `refused` if a node rejects the call.
+   *   the job may have been forgotten. `refused` if a node rejects the call, or the name is a stored schedule's.
    * @example
    * await q.retireJob("report");
    */
   async retireJob(name: string, options?: CallOptions): Promise<boolean> {
     checkKey(name);
-    const keys = new JobKeys(this.backend, name, jobPath(name));
-    return this.track(this.request("retireJob", options, (limit) => keys.delete(limit)));
+    return this.track(this.request("retireJob", options, (limit) => retire(this.backend, name, limit)));
   }
 
   /**

@@ -16,6 +16,7 @@ import { BUCKETS, DEFINITIONS, groupPath, RUNS } from "./keys.ts";
 import { parseRecord } from "./record.ts";
 import { loadCron } from "./schedule.ts";
 import type { Scheduler } from "./scheduler.ts";
+import { Steps } from "./steps.ts";
 
 /** A bucket costs two reads to move, so the instances wait only briefly for others that start with them. */
 const SETTLE_MS = 1000;
@@ -25,6 +26,8 @@ export async function runGroup(scheduler: Scheduler): Promise<void> {
   const { locking } = scheduler;
   const { name, ttlSeconds } = scheduler.request;
   await loadCron();
+  // A test with fake timers would skip past due times while the instance pauses.
+  const steps = locking.clock.timers === undefined ? new Steps() : undefined;
   const left = divide(locking, {
     kind: "schedules",
     name,
@@ -32,14 +35,19 @@ export async function runGroup(scheduler: Scheduler): Promise<void> {
     ttlSeconds,
     settleMs: SETTLE_MS,
     outageLog: locking.outageLog.of(`the group of schedules ${name}`),
-    start: (bucket, signal) => scheduler.track(followBucket(scheduler, `${groupPath(name)}${bucket}/`, signal)),
+    start: (bucket, signal) => scheduler.track(followBucket(scheduler, `${groupPath(name)}${bucket}/`, signal, steps)),
     isHeld: () => false,
   });
   await scheduler.until(left);
 }
 
 /** Keeps a job for each definition in a bucket, until `released` aborts. Resolves once the bucket has been read. */
-async function followBucket(scheduler: Scheduler, path: string, released: AbortSignal): Promise<void> {
+async function followBucket(
+  scheduler: Scheduler,
+  path: string,
+  released: AbortSignal,
+  steps: Steps | undefined,
+): Promise<void> {
   const { backend, logger, outageLog, wait } = scheduler.locking;
   const { signal } = anyOf(released, wait.signal);
   const jobs = new Map<string, Job>();
@@ -64,7 +72,12 @@ async function followBucket(scheduler: Scheduler, path: string, released: AbortS
     const { entries } = await backend.read({ prefix: RUNS + path });
     const records = new Map(entries.map((entry) => [entry.key.slice(RUNS.length + path.length), entry]));
     const definitions = await LiveMap.open({ backend, logger, outageLog, closing: signal }, DEFINITIONS + path, update);
-    for (const [segment, text] of signal.aborted ? [] : definitions) update(segment, text, records.get(segment));
+    for (const segment of definitions.keys()) {
+      await steps?.next();
+      if (signal.aborted) return;
+      // If the definition has changed meanwhile, the live map has reported it already.
+      if (!jobs.has(segment)) update(segment, definitions.get(segment), records.get(segment));
+    }
   };
   try {
     await scheduler.retry(signal, () => orAborted(open(), signal));

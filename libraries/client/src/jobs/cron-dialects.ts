@@ -8,6 +8,7 @@
 import { alternativesOf, type CronSchedule, loadCron, readSchedule, type Schedule, wrongZone } from "./schedule.ts";
 
 const DAYS = ["SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT"];
+const MOST = { characters: 1000, alternatives: 20 };
 
 /**
  * Reads a schedule that the application has given. One that is already stored keeps its meaning, and is not checked.
@@ -17,15 +18,33 @@ export async function checkedSchedule(given: number | CronSchedule): Promise<Sch
   if (typeof given !== "object") return readSchedule(given);
   await loadCron();
   // oxlint-disable-next-line typescript/no-unnecessary-condition -- JavaScript can pass null, which is refused below.
-  if (typeof given?.cron === "string") for (const fields of alternativesOf(given.cron)) checkFields(fields);
+  const alternatives = typeof given?.cron === "string" ? checkedAlternatives(given.cron) : [];
+  if (alternatives.length > 0 && typeof given.timeZone === "string") checkTimeZone(given.timeZone);
   const schedule = readSchedule(given);
-  checkTimeZone(given.timeZone ?? "UTC");
-  if (schedule.next(Date.now()) === Infinity)
-    throw new RangeError(`the cron expression "${given.cron}" matches no date`);
+  for (const cron of alternatives) {
+    if (readSchedule({ ...given, cron }).next(Date.now()) === Infinity)
+      throw new RangeError(`the cron expression "${cron}" matches no date`);
+  }
   return schedule;
 }
 
+/** Returns the expressions that `or` combines. Their size is limited, because they may come from a tenant. */
+function checkedAlternatives(cron: string): readonly string[] {
+  if (cron.length > MOST.characters)
+    throw new RangeError(`the cron expression has ${cron.length} characters, and the limit is ${MOST.characters}`);
+  const all = alternativesOf(cron);
+  if (all.length > MOST.alternatives)
+    throw new RangeError(`the schedule combines ${all.length} expressions, and the limit is ${MOST.alternatives}`);
+  for (const fields of all) checkFields(fields);
+  return all.map((fields) => fields.join(" "));
+}
+
 function checkFields(fields: readonly string[]): void {
+  if (fields.length === 7) {
+    throw new RangeError(
+      `"${fields.join(" ")}" is not a cron expression, because there is no field for the year. Write "${fields.slice(0, 6).join(" ")}" for every year`,
+    );
+  }
   if (fields.length !== 5 && fields.length !== 6) return;
   const time = fields.slice(0, -3);
   const [day = "", month = "", weekday = ""] = fields.slice(-3);
@@ -37,6 +56,11 @@ function checkFields(fields: readonly string[]): void {
     const hint =
       fields.length === 6 ? `. If it is from AWS EventBridge, whose sixth field is the year, leave that out` : "";
     refuse(`a ? can stand only for the day of the month or of the week, so write * for any value${hint}`);
+  }
+  if (weekday.toUpperCase() === "L") {
+    refuse(
+      `Quartz and AWS take an L without a day of the week for Saturday. Write ${spelled("*", month, "SAT")} for every Saturday, ${spelled("L", month, "*")} for the last day of the month, or ${spelled("*", month, "FRI#L")} for its last Friday`,
+    );
   }
   const isAny = (field: string): boolean => field === "*" || field === "?";
   if (!isAny(day) && !isAny(weekday) && !weekday.startsWith("+")) {

@@ -5,6 +5,12 @@ import { QuorateError } from "@quorate/calls";
 import { LATER_RELEASE } from "./record.ts";
 import { type CronSchedule, readSchedule, type Schedule } from "./schedule.ts";
 
+/** Due times that have had no run: the latest one, and how many came before it. */
+export interface Overdue {
+  readonly due: number;
+  readonly missed: number;
+}
+
 /** A definition as it is stored in JSON. Times are in milliseconds since 1970 UTC. */
 export interface Definition {
   /**
@@ -17,9 +23,11 @@ export interface Definition {
   readonly schedule: number | CronSchedule;
   /**
    * When the first instance with this schedule started. For a stored schedule, it is when that was last changed or
-   * resumed, and no earlier due time is owed.
+   * resumed, and its due times begin there.
    */
   readonly since: number;
+  /** What was overdue when a stored schedule was last changed or paused. It is owed until the record has reached it. */
+  readonly owed?: Overdue | undefined;
   readonly isPaused?: boolean | undefined;
   /** The time of the latest request for an extra run. It rises with each request. */
   readonly triggeredAt?: number | undefined;

@@ -2,13 +2,14 @@
 
 import { once } from "node:events";
 
-import { QuorateError } from "@quorate/calls";
+import { type Limit, QuorateError } from "@quorate/calls";
 
+import type { Backend } from "../backend.ts";
 import { checkedSchedule } from "./cron-dialects.ts";
 import { definitionText, type ReadDefinition } from "./definition.ts";
 import { JobKeys } from "./job-keys.ts";
 import { Job } from "./job.ts";
-import { jobPath } from "./keys.ts";
+import { DEFINITIONS, groupAndKey, jobPath, schedulePath } from "./keys.ts";
 import type { CronSchedule } from "./schedule.ts";
 import type { Scheduler } from "./scheduler.ts";
 
@@ -33,6 +34,20 @@ export async function every(scheduler: Scheduler, schedule: number | CronSchedul
   const left = once(wait.signal, "abort").then(() => job.stop());
   job.start();
   await scheduler.until(left).finally(() => job.stop());
+}
+
+/**
+ * Deletes a job's keys, and returns whether it had any.
+ * @throws QuorateError `refused` if the name is only that of a stored schedule.
+ */
+export async function retire(backend: Backend, name: string, limit: Limit | undefined): Promise<boolean> {
+  if (await new JobKeys(backend, name, jobPath(name)).delete(limit)) return true;
+  const parts = groupAndKey(name);
+  if (parts === undefined || parts.includes("")) return false;
+  const { entries } = await backend.read(DEFINITIONS + schedulePath(...parts), undefined, limit);
+  if (entries.length === 0) return false;
+  const [group, key] = parts.map((part) => JSON.stringify(part));
+  throw new QuorateError("refused", `this is a stored schedule: delete it with q.schedules(${group}).delete(${key})`);
 }
 
 /**

@@ -24,10 +24,12 @@ import { dueRun, isNewCron, nextDue, type Timetable } from "./due.ts";
 import type { JobKeys, Snapshot } from "./job-keys.ts";
 import { isUnfinished, type JobRecord, returned, startedRun, withOutcome } from "./record.ts";
 import { countRun, execute, subjectOf, warnOfInterruption } from "./run.ts";
+import { MAX_MISSED } from "./schedule.ts";
 import { RETRY_MS, type Scheduler } from "./scheduler.ts";
 
 /** A job with at most this period does not poll another instance's run, because it soon reads the record anyway. */
 const SHORT_PERIOD_MS = 60_000;
+const LOCK_IS_BUSY = "its lock is not available: another client holds it, or PostgreSQL has just failed over";
 
 /** One instance's time with a job's lock. */
 interface Turn {
@@ -52,6 +54,7 @@ export class Job implements Sleeper {
   private mustMove = false;
   private state: "new" | "asleep" | "active" = "new";
   private isStopped = false;
+  private needsSlot = false;
   /** The wait for the lock, while there is one. */
   private wait: Limit | undefined;
   /** The due time of the run that this instance is executing. */
@@ -88,8 +91,7 @@ export class Job implements Sleeper {
     const now = locking.clock.now();
     alarms.set(this, times.next(now));
     if (this.state !== "active") this.scheduler.track(this.act());
-    // If the instance neither runs the job nor has a place in the queue, it waits for a slot or there is an outage.
-    else if (this.runningDue !== undefined || this.wait?.isBusy === true) this.warnOfOverdue(times.latest(now));
+    else if (this.obstacle !== undefined) this.warnOfOverdue(times.latest(now), this.obstacle);
   }
 
   private async act(): Promise<void> {
@@ -109,7 +111,8 @@ export class Job implements Sleeper {
       isFirst = false;
       // A read alone does not end an outage, because a read-only database answers that too.
       if (result !== "failed") this.scheduler.refusals.record.succeeded();
-      if (result === "busy" && isRunning && this.isDue) this.warnOfOverdue(nextDue(this.last, this.timetable));
+      if (result === "busy" && isRunning && this.isDue)
+        this.warnOfOverdue(nextDue(this.last, this.timetable), LOCK_IS_BUSY);
       if (result === "busy" && !isRunning) {
         const retryMs = Math.max(RETRY_MS, blockedMs / 2);
         if (reads) await pause(retryMs, { signal: wait.signal }, clock.timers);
@@ -156,16 +159,27 @@ export class Job implements Sleeper {
    */
   private async attempt(queues: boolean): Promise<"done" | "busy" | "failed"> {
     const { scheduler } = this;
-    const { locking, request } = scheduler;
+    const { locking, request, slots } = scheduler;
     const { name } = this.keys;
-    const freeSlot = await scheduler.slots.take();
+    this.needsSlot = true;
+    let freeSlot: (() => void) | undefined = await slots.take();
+    this.needsSlot = false;
     const wait = (this.wait = new Limit({}, { parent: locking.wait.signal, lock: name }));
+    const acquire = (ifFree: boolean): Promise<Holder | undefined> =>
+      Holder.acquire({ ...locking, wait }, { ...request, name, ifFree });
     try {
       if (this.isOver) return "done";
-      const holder = await Holder.acquire({ ...locking, wait }, { ...request, name, ifFree: !queues });
+      let holder = await acquire(true);
+      if (holder === undefined && queues) {
+        // A job never waits for its lock while it has a slot, which other jobs need. Nor does it wait for a slot while
+        // it has its lock, which a run may need. If no slot is free after the queue, it begins again.
+        freeSlot();
+        holder = await acquire(false);
+        freeSlot = slots.takeIfFree();
+      }
       this.wait = undefined;
       scheduler.refusals.lock.succeeded();
-      await holder?.run((lock) => this.takeTurn({ lock, holder, freeSlot }));
+      await holder?.run((lock) => freeSlot && this.takeTurn({ lock, holder, freeSlot }));
       return holder === undefined ? "busy" : "done";
     } catch (error) {
       this.wait = undefined;
@@ -173,7 +187,7 @@ export class Job implements Sleeper {
       return "failed";
     } finally {
       wait.end();
-      freeSlot();
+      freeSlot?.();
     }
   }
 
@@ -232,11 +246,14 @@ export class Job implements Sleeper {
       throw error;
     }
     if (run.missed > 0 && this.mayWarn()) {
-      const text = `${subjectOf(lock.name, due)} makes up for ${run.missed} earlier due times that have had no run`;
+      const count = run.cron !== undefined && run.missed > MAX_MISSED ? `at least ${run.missed}` : run.missed;
+      const text = `${subjectOf(lock.name, due)} makes up for ${count} earlier due times that have had no run`;
       logger.warn({ job: lock.name, due, missed: run.missed }, text);
     }
     this.runningDue = due;
+    this.scheduler.running++;
     const result = await execute(this.scheduler, lock, run);
+    this.scheduler.running--;
     this.runningDue = undefined;
     freeSlot();
     await this.amend(claimed, run, withOutcome(run, result));
@@ -327,14 +344,19 @@ export class Job implements Sleeper {
     });
   }
 
+  /** Says what keeps an active job from its next run. It is undefined for an outage, which is logged elsewhere. */
+  private get obstacle(): string | undefined {
+    if (this.runningDue !== undefined)
+      return `its run for ${new Date(this.runningDue).toISOString()} has not ended; the maxRunMs option limits a run`;
+    if (this.wait?.isBusy === true) return LOCK_IS_BUSY;
+    if (!this.needsSlot || this.scheduler.running === 0) return undefined;
+    return "other runs have not ended; raise the concurrency option, or limit a run with maxRunMs";
+  }
+
   /** Logs that a due time has passed without a run. */
-  private warnOfOverdue(due: number): void {
+  private warnOfOverdue(due: number, reason: string): void {
     if (!this.mayWarn()) return;
     const { name } = this.keys;
-    const reason =
-      this.runningDue === undefined
-        ? "its lock is not available: another client holds it, or PostgreSQL has just failed over"
-        : `its run for ${new Date(this.runningDue).toISOString()} has not ended; the maxRunMs option limits a run`;
     this.scheduler.locking.logger.warn({ job: name, due }, `the job ${name} is overdue, because ${reason}`);
   }
 

@@ -91,8 +91,10 @@ export function withOutcome(record: JobRecord, result: RunResult): JobRecord {
 
 /** Returns a `claimed` record whose run has never begun, so that its due time and its trigger are owed again. */
 export function returned(record: JobRecord, before: JobRecord | undefined): JobRecord {
-  const state = record.isTriggered === true ? "ended" : "returned";
-  return { ...record, state, triggeredAt: before?.triggeredAt, isTriggered: undefined };
+  // An extra run has counted `due` itself among the missed due times, if that was owed.
+  const missed = record.missed - Number(record.isTriggered === true);
+  const state = missed < 0 ? "ended" : "returned";
+  return { ...record, state, missed: Math.max(0, missed), triggeredAt: before?.triggeredAt, isTriggered: undefined };
 }
 
 /**

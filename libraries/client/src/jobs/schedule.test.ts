@@ -1,5 +1,9 @@
+/// <reference lib="esnext.temporal" />
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+
+import { Cron } from "croner";
 
 import { checkedSchedule } from "./cron-dialects.ts";
 import { readSchedule } from "./schedule.ts";
@@ -137,4 +141,66 @@ test("only IANA's time zones are accepted", async () => {
     await assert.rejects(checkedSchedule({ cron: "0 9 * * *", timeZone }), /RangeError.*IANA/);
   for (const timeZone of ["europe/london", "Asia/Calcutta", "Etc/GMT+1"])
     await checkedSchedule({ cron: "0 9 * * *", timeZone });
+});
+
+test("Quartz's year is accepted if it is any year, and the other refusals name a spelling", async () => {
+  assert.equal(await daysOf("0 0 9 * * ? *"), await daysOf("0 9 * * *"));
+  for (const [cron, message] of [
+    ["0 0 9 * * ? 2040", /no field for the year.*"0 0 9 \* \* \?"/],
+    ["0 0 9 ? * 2 *", /Write MON for the first meaning/],
+    ["0 0 9 ? * L", /Write "0 0 9 \* \* SAT" for every Saturday, "0 0 9 L \* \*" for .* or "0 0 9 \* \* FRI#L"/],
+  ] as const) {
+    await assert.rejects(checkedSchedule({ cron }), { name: "RangeError", message });
+  }
+  assert.equal(await daysOf("0 0 9 * * FRI#L", 2), "02-26T09 03-26T09");
+});
+
+test("an expression has a limited size, and each of its parts must match a date", async () => {
+  const joined = (count: number, cron: string) => checkedSchedule({ cron: Array(count).fill(cron).join(" or ") });
+  await joined(20, "0 9 L-2 2 *");
+  await assert.rejects(joined(21, "0 9 * * *"), /RangeError.*combines 21 expressions, and the limit is 20/);
+  await assert.rejects(joined(200, "0 9 L-30 2 *"), /RangeError.*characters, and the limit is 1000/);
+  await assert.rejects(checkedSchedule({ cron: "0 9 * * * or 0 9 L-30 2 *" }), /"0 9 L-30 2 \*" matches no date/);
+  // The clocks skip this hour every year.
+  await assert.rejects(checkedSchedule({ cron: "* 2 * 3 SUN#L", timeZone: "Europe/Berlin" }), /matches no date/);
+});
+
+test("counting missed runs asks Intl only about each day, also when the clocks change", async (t) => {
+  const schedule = await checkedSchedule({ cron: "* * * * *", timeZone: "Europe/Paris" });
+  const lookups = t.mock.method(Intl.DateTimeFormat.prototype, "formatToParts");
+  assert.equal(schedule.countBetween(Date.parse("2027-10-30T20:00Z"), Date.parse("2027-10-31T06:00Z")), 599);
+  assert.ok(lookups.mock.callCount() < 100, `${lookups.mock.callCount()} lookups`);
+});
+
+test("schedules share the formatter of their time zone", async (t) => {
+  await checkedSchedule({ cron: "0 0 * * *", timeZone: "Europe/Rome" });
+  const formatters = t.mock.method(Intl, "DateTimeFormat");
+  for (let hour = 0; hour < 24; hour++) readSchedule({ cron: `7 ${hour} * * *`, timeZone: "Europe/Rome" }).next(2e12);
+  assert.equal(formatters.mock.callCount(), 0);
+});
+
+test("a daily job also runs where the clocks jump from 23:00 to midnight", async () => {
+  const schedule = await checkedSchedule({ cron: "30 23 * * *", timeZone: "America/Nuuk" });
+  assert.equal(schedule.next(Date.parse("2027-03-27T12:00Z")), Date.parse("2027-03-28T01:00Z"));
+});
+
+test("around the changes of the clocks, the due times are those that croner finds in the zone", async () => {
+  const crons = ["30 2 * * *", "0,30 0-3 * * *", "*/20 * * * *", "15 */2 * * *", "* 2 * * SUN", "@hourly", "@monthly"];
+  for (const timeZone of ["America/New_York", "America/Havana", "Australia/Lord_Howe", "Antarctica/Troll"]) {
+    const spring = Temporal.ZonedDateTime.from(`2027-01-01[${timeZone}]`).getTimeZoneTransition("next")!;
+    for (const cron of crons) {
+      const own = await checkedSchedule({ cron, timeZone });
+      const peer = new Cron(cron, { timezone: timeZone, fixedTimeRule: "no-wildcard" });
+      for (const { epochMilliseconds: change } of [spring, spring.getTimeZoneTransition("next")!]) {
+        for (const minutes of [-5000, -121, -61, -30, -0.01, 0, 29, 60, 119, 5000]) {
+          const time = change + 60_000 * minutes;
+          assert.deepEqual(
+            [new Date(own.next(time)), new Date(own.latest(time))],
+            [peer.nextRun(new Date(time)), ...peer.previousRuns(1, new Date(time + 1))],
+            `${cron} in ${timeZone} at ${new Date(time).toISOString()}`,
+          );
+        }
+      }
+    }
+  }
 });

@@ -92,6 +92,8 @@ export class Scheduler {
   readonly attributes: Attributes;
   /** Separate logs for refusals of the records and of the locks, because one may work while the other does not. */
   readonly refusals: Readonly<Record<"record" | "lock", OutageLog>>;
+  /** The number of runs whose function is at work. */
+  running = 0;
   private readonly reads: Slots;
   private readonly tasks = new Set<Promise<void>>();
   /** Rejects if a job meets an error that is no outage. */

@@ -7,8 +7,8 @@ import type { Backend } from "../backend.ts";
 import type { Clock } from "../clock.ts";
 import { Conflicts } from "../conflicts.ts";
 import { checkedSchedule } from "./cron-dialects.ts";
-import { type Definition, definitionText, type ReadDefinition } from "./definition.ts";
-import { dueRun, nextScheduled } from "./due.ts";
+import { type Definition, definitionText, type Overdue, type ReadDefinition } from "./definition.ts";
+import { overdue } from "./due.ts";
 import { JobKeys } from "./job-keys.ts";
 import { groupPath, schedulePath } from "./keys.ts";
 import { readJobs } from "./listing.ts";
@@ -40,7 +40,7 @@ export interface RunSchedulesOptions extends EveryOptions {
 export interface Schedules {
   /**
    * Creates or changes a schedule. A new or changed one waits for its next due time. Setting the same schedule again
-   * changes nothing, a paused one stays paused, and a run in progress goes on.
+   * changes nothing, a paused one stays paused, a run in progress goes on, and one that is overdue is still made up.
    * @param schedule - Either a period in milliseconds, or `{ cron, timeZone }`.
    * @throws RangeError for a cron expression that is invalid, ambiguous or never due, or for an unknown time zone.
    * @throws QuorateError `unavailable` or `refused`. If its `outcome` is `unknown`, the schedule may have been set.
@@ -56,7 +56,8 @@ export interface Schedules {
    */
   pause(key: string, options?: CallOptions): Promise<void>;
   /**
-   * Lets a paused schedule go on at its next due time. The due times of the pause are not made up.
+   * Lets a paused schedule go on at its next due time. The due times of the pause are not made up, but a run that was
+   * overdue before the pause is.
    * @throws QuorateError `refused` if there is no such schedule, or `unavailable`, after which it may have been
    *   resumed.
    * @example
@@ -167,11 +168,13 @@ export function schedulesOf(client: SchedulesContext, group: string): Schedules 
         const [keys, { given }] = [keysOf(key), await checkedSchedule(schedule)];
         await update({ backend, clock }, keys, limit, (before, last, now) => {
           if (JSON.stringify(before?.schedule) === JSON.stringify(given)) return undefined;
-          const triggeredAt = before && keptTrigger(before, last, now);
-          return { ...before, name: keys.name, schedule: given, since: now, triggeredAt };
+          const owed = before && owedAt(now, before, last);
+          return { ...before, name: keys.name, schedule: given, since: now, owed };
         });
       }),
-    pause: changeExisting("pause", (before) => (before.isPaused === true ? undefined : { ...before, isPaused: true })),
+    pause: changeExisting("pause", (before, last, now) =>
+      before.isPaused === true ? undefined : { ...before, isPaused: true, owed: owedAt(now, before, last) },
+    ),
     resume: changeExisting("resume", (before, _last, now) =>
       before.isPaused === true ? { ...before, isPaused: undefined, since: now } : undefined,
     ),
@@ -211,11 +214,9 @@ async function update(
   }
 }
 
-/** Returns the trigger of a changed schedule. A run that is overdue under the old one becomes an extra run. */
-function keptTrigger(before: ReadDefinition, last: JobRecord | undefined, now: number): number | undefined {
-  const timetable = { ...before, isStored: true };
-  if (nextScheduled(last, timetable) > now) return before.triggeredAt;
-  return later(dueRun(last, timetable, now).due, before, last);
+/** Returns the due times that a change or a pause must not lose, because they have passed without a run. */
+function owedAt(now: number, before: ReadDefinition, last: JobRecord | undefined): Overdue | undefined {
+  return overdue(last, { ...before, isStored: true }, now);
 }
 
 /** Returns a time for a trigger that is after all earlier ones, whatever the instances' clocks say. */

@@ -10,8 +10,22 @@ export class Slots {
 
   /** Waits for a slot. Resolves to the function that frees it, which may be called more than once. */
   async take(): Promise<() => void> {
-    if (this.free > 0) this.free--;
-    else await new Promise<void>((resolve) => this.waiting.add(resolve));
+    return this.takeIfFree() ?? new Promise((resolve) => this.waiting.add(() => resolve(this.taken())));
+  }
+
+  /** Works like {@link take}, but returns undefined instead of waiting. */
+  takeIfFree(): (() => void) | undefined {
+    if (this.free === 0) return undefined;
+    this.free--;
+    return this.taken();
+  }
+
+  async run<T>(task: () => Promise<T>): Promise<T> {
+    const free = await this.take();
+    return task().finally(free);
+  }
+
+  private taken(): () => void {
     let isFreed = false;
     return () => {
       if (isFreed) return;
@@ -21,10 +35,5 @@ export class Slots {
       this.waiting.delete(next);
       next();
     };
-  }
-
-  async run<T>(task: () => Promise<T>): Promise<T> {
-    const free = await this.take();
-    return task().finally(free);
   }
 }

@@ -108,3 +108,23 @@ test("a job that can read but cannot lock does not log the end of the outage unt
   await until(() => runs > 0);
   assert.match(logger.lines.join(), /reached the server again/);
 });
+
+test("an extra run does not advance the last success", () => {
+  const run: JobRecord = { due: 2, missed: 0, state: "claimed", succeededDue: 1, isTriggered: true, triggeredAt: 3 };
+  assert.equal(withOutcome(run, { outcome: "succeeded" }).succeededDue, 1);
+});
+
+test("the event loop goes on while thousands of jobs are described", async () => {
+  const definitions = Array.from({ length: 3000 }, (_, n) => ({
+    key: listKey(`job-${n}`),
+    value: JSON.stringify({ name: `job-${n}`, schedule: HOUR_MS, since: 0 }),
+  }));
+  let [inTurn, most] = [0, 0];
+  const get = async (key: string): Promise<undefined> => {
+    if (!key.startsWith(RUNS)) return;
+    if (inTurn === 0) setImmediate(() => (inTurn = 0));
+    most = Math.max(most, ++inTurn);
+  };
+  assert.equal((await describeJobs(definitions, { get, isHeld: async () => false })).length, 3000);
+  assert.ok(most <= 1000, `${most} jobs in one turn`);
+});

@@ -17,6 +17,7 @@ import {
   withOutcome,
 } from "./record.ts";
 import { type CronSchedule, loadCron } from "./schedule.ts";
+import { Steps } from "./steps.ts";
 
 export { queueKey } from "../lock-keys.ts";
 export { EARLIER_LIST } from "./earlier-keys.ts";
@@ -58,27 +59,28 @@ export async function describeJobs(
   source: JobSource,
 ): Promise<readonly JobStatus[]> {
   await loadCron();
-  const read = definitions.map(({ key, value }) => {
+  const steps = new Steps();
+  const inSteps = <T, R>(items: readonly T[], map: (item: T) => R | Promise<R>): Promise<R[]> =>
+    Promise.all(items.map((item) => steps.next().then(() => map(item))));
+  const read = await inSteps(definitions, ({ key, value }) => {
     const definition = parseDefinition(key, value);
     const path = key.startsWith(EARLIER_LIST) ? jobPath(definition.name) : key.slice(DEFINITIONS.length);
     return [path, { ...definition, isStored: isStored(path) }] as const;
   });
   const newest = new Map(read.toSorted(([, a], [, b]) => a.since - b.since));
-  const jobs = await Promise.all(
-    Array.from(newest, async ([path, timetable]): Promise<JobStatus> => {
-      const { name, schedule, isPaused = false } = timetable;
-      const record = await currentRecord(name, path, source);
-      return {
-        name,
-        schedule,
-        isPaused,
-        nextDue: nextDue(record, timetable),
-        running: record !== undefined && isUnfinished(record) ? startedRun(record) : undefined,
-        lastRun: record?.ended,
-        lastSucceededDue: record?.succeededDue,
-      };
-    }),
-  );
+  const jobs = await inSteps([...newest], async ([path, timetable]): Promise<JobStatus> => {
+    const { name, schedule, isPaused = false } = timetable;
+    const record = await currentRecord(name, path, source);
+    return {
+      name,
+      schedule,
+      isPaused,
+      nextDue: nextDue(record, timetable),
+      running: record !== undefined && isUnfinished(record) ? startedRun(record) : undefined,
+      lastRun: record?.ended,
+      lastSucceededDue: record?.succeededDue,
+    };
+  });
   return jobs.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 

@@ -147,7 +147,7 @@ export const BUGS: readonly PastBug[] = [
   },
   {
     sentence: "a due time that was claimed is still owed",
-    edit: ["jobs/due.js", 'last.state === "returned" ? last.due', 'last.state !== "ended" ? last.due'],
+    edit: ["jobs/due.js", 'last?.state === "returned"', 'last !== undefined && last.state !== "ended"'],
     recipe: "scheduling",
     symptom: /ran for \d+ after|neither run nor reported/,
   },
@@ -165,7 +165,7 @@ export const BUGS: readonly PastBug[] = [
   },
   {
     sentence: "an instance runs more schedules at once than it may",
-    edit: ["jobs/slots.js", "this.free > 0", "this.free >= 0"],
+    edit: ["jobs/slots.js", "this.free === 0", "this.free === -1"],
     recipe: "scheduling",
     symptom: /more runs at once/,
   },

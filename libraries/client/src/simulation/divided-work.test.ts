@@ -178,3 +178,70 @@ test("a retired job that is scheduled again waits for its next due time", () =>
     await deploy(20_000);
     assert.equal(runs, 1);
   }));
+
+test("a schedule that waits for its lock leaves its slot to the others, and runs once it has both", () =>
+  simulate(CALM, async ({ cluster }) => {
+    const q = cluster.connect({ logger: new RecordingLogger() });
+    const syncs = q.schedules("sync");
+    const byHand = await q.acquire("sync/held");
+    await Promise.all([syncs.set("held", 2 ** 48), syncs.set("other", 2 ** 48)]);
+    await syncs.trigger("held");
+    const events: string[] = [];
+    const work = async ({ name }: Run): Promise<void> => {
+      events.push(name);
+      if (name === "sync/held") return;
+      await byHand.close();
+      await pause(5000);
+      // The schedule that now waits for this run's slot must not keep its lock meanwhile.
+      await q.lock("sync/held", () => events.push("locked"));
+    };
+    void syncs.run(work, { concurrency: 1 });
+    await pause(20_000);
+    await syncs.trigger("other");
+    await pause(20_000);
+    assert.deepEqual(events, ["sync/other", "locked", "sync/held"]);
+  }));
+
+test("a schedule that waits for a slot past its next due time is logged as overdue", () =>
+  simulate(CALM, async ({ cluster }) => {
+    const logger = new RecordingLogger();
+    const syncs = cluster.connect({ logger }).schedules("sync");
+    await Promise.all([syncs.set("slow", 5000), syncs.set("waiting", 8000)]);
+    void syncs.run(() => pause(30_000), { concurrency: 1 });
+    await pause(20_000);
+    assert.match(logger.lines.join("\n"), /the job sync.waiting is overdue, because .* concurrency/);
+  }));
+
+test("an instance no longer runs the schedules of a bucket that it has given up", () =>
+  simulate(CALM, async ({ cluster }) => {
+    const admin = cluster.connect().schedules("sync");
+    await Promise.all(ITEMS.map((key) => admin.set(key, 10_000)));
+    const runs: [key: string, instance: string][] = [];
+    for (const instance of ["first", "second"]) {
+      const q = cluster.connect({ logger: new RecordingLogger() });
+      void q.schedules("sync").run(({ key }) => runs.push([key, instance]));
+      await pause(3000);
+    }
+    await pause(50_000);
+    const owners = new Set(runs.map(([, instance]) => instance));
+    assert.deepEqual([runs.length, new Set(runs.map(String)).size, owners.size], [5 * ITEMS.length, ITEMS.length, 2]);
+  }));
+
+test("an instance that was frozen does not start an item again that was removed meanwhile", () =>
+  simulate(CALM, async ({ cluster, host }) => {
+    const q = cluster.connect();
+    await Promise.all([q.put("tenants/kept", ""), q.put("tenants/removed", "")]);
+    const starts: string[] = [];
+    const frozen = host("frozen", () =>
+      cluster
+        .connect({ logger: new RecordingLogger() })
+        .share("streams", { prefix: "tenants/" }, (item, { signal }) => (starts.push(item), once(signal, "abort"))),
+    );
+    await pause(1000);
+    frozen.pause();
+    await pause(20_000);
+    await q.delete("tenants/removed");
+    frozen.resume();
+    await pause(20_000);
+    assert.deepEqual(starts.toSorted(), ["kept", "kept", "removed"]);
+  }));
