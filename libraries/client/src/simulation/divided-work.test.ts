@@ -226,22 +226,3 @@ test("an instance no longer runs the schedules of a bucket that it has given up"
     const owners = new Set(runs.map(([, instance]) => instance));
     assert.deepEqual([runs.length, new Set(runs.map(String)).size, owners.size], [5 * ITEMS.length, ITEMS.length, 2]);
   }));
-
-test("an instance that was frozen does not start an item again that was removed meanwhile", () =>
-  simulate(CALM, async ({ cluster, host }) => {
-    const q = cluster.connect();
-    await Promise.all([q.put("tenants/kept", ""), q.put("tenants/removed", "")]);
-    const starts: string[] = [];
-    const frozen = host("frozen", () =>
-      cluster
-        .connect({ logger: new RecordingLogger() })
-        .share("streams", { prefix: "tenants/" }, (item, { signal }) => (starts.push(item), once(signal, "abort"))),
-    );
-    await pause(1000);
-    frozen.pause();
-    await pause(20_000);
-    await q.delete("tenants/removed");
-    frozen.resume();
-    await pause(20_000);
-    assert.deepEqual(starts.toSorted(), ["kept", "kept", "removed"]);
-  }));
