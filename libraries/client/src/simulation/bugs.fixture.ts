@@ -94,7 +94,7 @@ export const BUGS: readonly PastBug[] = [
     sentence: "a failed read in a transaction ends the process, even if its error is caught",
     fixedIn: "de011fd2",
     edit: ["writes.js", "this.first ??= read;", "this.first ??= read.then((state) => state);"],
-    recipe: "every",
+    recipe: "live",
     symptom: /no answer|no leader|no node answers|timed out|connection was closed/,
   },
   {

@@ -44,8 +44,9 @@ export async function dividing(context: TestContext): Promise<void> {
         // was still held after we had looked.
         await idle(200);
         const successor = running.get(item);
+        // `assert.equal` would print both clients, which takes gigabytes.
         if ((await lock.put(`stopped/${item}`, "").catch(() => {})) !== undefined)
-          assert.equal(successor, own, `the next owner of ${item} began before the last one had ended`);
+          assert.ok(successor === own, `the next owner of ${item} began before the last one had ended`);
         if (running.get(item) === own) running.delete(item);
       };
       const options = { ttlMs: TTL_MS, settleMs: pick(0, 500), signal: stop.signal };
