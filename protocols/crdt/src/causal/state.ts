@@ -162,7 +162,7 @@ export class State {
   begin(givenMs: number | undefined): void {
     const wallMs = givenMs === undefined ? 0 : givenMs;
     if (this.wallMs !== undefined) throw new TypeError("mutate cannot be called within mutate");
-    if (!(wallMs >= 0 && wallMs < MAX_MS))
+    if (!(typeof wallMs === "number" && wallMs >= 0 && wallMs < MAX_MS))
       throw new RangeError(`wallMs is ${wallMs}, but must be milliseconds since 1970`);
     this.wallMs = Math.floor(wallMs);
     this.hasTime = givenMs !== undefined;

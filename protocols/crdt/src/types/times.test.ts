@@ -21,6 +21,7 @@ const EDITS: Readonly<Record<string, Edit>> = {
   "a move in a JSON array": ({ json }) => json.move(["array"], 0, 1),
   "a move in a list": ({ steps }) => steps.move(0, 1),
   "a move in a tree": ({ nodes }) => nodes.move(nodes.children(ROOT)[0]!, nodes.children(ROOT)[1]!),
+  "a removal from a tree": ({ nodes }) => nodes.remove(nodes.children(ROOT)[0]!),
 };
 
 for (const [name, edit] of Object.entries(EDITS)) {
@@ -40,3 +41,9 @@ for (const [name, edit] of Object.entries(EDITS)) {
     assert.notDeepEqual(replica.encode(), before);
   });
 }
+
+test("a time that is not a number is refused, although JavaScript would turn it into one", () => {
+  const replica = new Replica(schema, "a");
+  for (const time of [null, false, "", "1000", []])
+    assert.throws(() => replica.mutate(({ title }) => title.set("new"), time as never), /must be milliseconds/);
+});

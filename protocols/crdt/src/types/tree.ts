@@ -5,7 +5,7 @@
  * All moves are totally ordered by hybrid logical time and actor. The tree is the result of replaying them in that
  * order and skipping any move that would create a cycle, whose node then keeps its parent. Creating a node is a move
  * from nowhere. Removing it is a move to the _trash_, together with everything below it at that time. A removal wins
- * over concurrent edits.
+ * over concurrent edits of a value, but not over a later move.
  *
  * Moves are kept until they are stable. Then only each node's last effective move is kept, and the trash is emptied.
  */
@@ -168,9 +168,10 @@ export class TreeHandle<T extends AnyType> extends Handle<readonly TreeNode<Valu
     return true;
   }
 
-  /** Removes a node and everything below it, permanently. */
+  /** Removes a node and everything below it. If another replica moves it concurrently, the later edit wins. */
   remove(node: NodeName): void {
     if (node === ROOT || !this.has(node)) throw new RangeError(NO_NODE);
+    this.cursor.state.requireTime("a removal from a tree");
     this.put(node, TRASH, undefined);
   }
 
