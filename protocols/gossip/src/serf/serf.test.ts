@@ -371,6 +371,37 @@ test("a push/pull that overtakes a join's reply delivers no past events, and a l
   );
 });
 
+/** The state of a cluster that lists `name` as having left, and has had an event. */
+const stateWithout = (name: string, ...alsoLeft: readonly string[]): Partial<SerfState> => ({
+  ltime: 5,
+  statusLTimes: [["b", 1], ...[name, ...alsoLeft].map((each) => [each, 4] as const)],
+  left: [name, ...alsoLeft],
+  eventLTime: 6,
+  events: [{ ltime: 5, events: [{ name: "deploy", payload: NOTHING }] }],
+});
+
+test("a seed that has left and returns skips the earlier events, whatever it has done since its start", () => {
+  for (const peers of [[], ["seed"]]) {
+    const harness = serfHarness(peers);
+    const { name } = harness.node;
+    harness.request({ type: "userEvent", name: "hello", payload: NOTHING, coalesce: false });
+    // It has joined itself, or another seed that has restarted with it.
+    exchange(harness, { eventLTime: 2, statusLTimes: [name, ...peers].map((each) => [each, 1]) });
+    exchange(harness, stateWithout(name, ...peers));
+    assert.deepEqual(
+      harness.outputsOf("userEvent").map(({ event }) => event.name),
+      ["hello"],
+    );
+  }
+});
+
+test("a member that an operator has made leave while it was cut off catches up on the events", () => {
+  const harness = serfHarness(["b"]);
+  exchange(harness, { statusLTimes: [["b", 1]] });
+  exchange(harness, stateWithout(harness.node.name));
+  assert.equal(harness.outputsOf("userEvent").length, 1);
+});
+
 // Leaving and rejoining.
 
 test("a leaving node gossips its intent first, then its dead message", () => {

@@ -71,6 +71,8 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
 
   /** The addresses at which the operator says that the cluster can be found. */
   private seeds: readonly Address[] = [];
+  /** The members that this node listed after its latest push/pull. */
+  private knownMembers: readonly Name[] = [];
   /** Whether another node claims this node's name, and whether this node is already asking the cluster who owns it. */
   private conflict: "none" | "noticed" | "asked" = "none";
   /** Leave requests that are waiting for the leave intent to be gossiped. */
@@ -434,7 +436,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   private mergeState(ctx: Ctx, state: SerfState, replay: boolean | undefined): void {
     // A seed that has left and restarted comes back without a join of its own, which it does not in Serf (gossip-G49).
     // This exchange stands in for that join, or the seed would deliver the events from before its restart again.
-    const isReturn = replay === undefined && this.events.clock.time === 1 && state.left.includes(this.name);
+    const isReturn = replay === undefined && state.left.includes(this.name) && this.isStrangerTo(state);
     // The sender reports the next value of each Lamport clock, so the last time that it used is one less.
     this.members.clock.witness(state.ltime - 1);
     this.events.clock.witness(state.eventLTime - 1);
@@ -452,6 +454,17 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     // push/pull could overtake it and deliver those. Newer events come again with a later push/pull (gossip-G51).
     if (replay !== undefined || this.config.snapshot || !this.swim.isJoiningWithoutReplay)
       this.events.repair(ctx, state);
+    this.knownMembers = this.members.statusLTimes().map(([name]) => name);
+  }
+
+  /**
+   * Whether this node has met none of the state's remaining members since its start. That tells a restarted node from
+   * one that an operator has made leave while it was cut off, which has to catch up on the events.
+   */
+  private isStrangerTo({ statusLTimes, left }: SerfState): boolean {
+    return new Set(statusLTimes.map(([name]) => name))
+      .difference(new Set(left))
+      .isDisjointFrom(new Set(this.knownMembers));
   }
 
   // Internal queries: keyring operations, and name conflicts, which a majority of the members decides (gossip-G55).
