@@ -67,8 +67,11 @@ async function atParticipants<T>(flags: TxFlags, command: (own: Administration) 
   }
   const entries = pairs.map((pair) => {
     const [, name, url] = /^([^=:]+)=(.*)$/.exec(pair) ?? [];
-    if (name !== undefined) return [name, url!] as const;
-    throw new CliError({ code: "usage", reason: "a participant must be given as NAME=URL" });
+    if (name === undefined) throw new CliError({ code: "usage", reason: "a participant must be given as NAME=URL" });
+    // The server would get the second URL as a database's name, and quote it, with its password, in an error.
+    if (url!.split("://").length <= 2) return [name, url!] as const;
+    const reason = `the address of ${name} contains a second URL: repeat --participant, or separate the entries of QUORATE_PARTICIPANTS with spaces`;
+    throw new CliError({ code: "usage", reason });
   });
   const own = orUsage(() => new Administration(Object.fromEntries(entries)));
   try {

@@ -11,6 +11,15 @@ test("the participants are given by name", async () => {
   assert.match((await ask("tx", "list")).stderr, /QUORATE_PARTICIPANTS/);
 });
 
+test("participants that are joined by a comma are refused, because one's password would go to the other", async () => {
+  for (const separator of [",", ";"]) {
+    const pair = `shop=postgres://app@127.0.0.1:1/shop${separator}stock=mysql://app:hunter2@127.0.0.1:1/stock`;
+    const { stdout, stderr } = await ask("tx", "list", `--participant=${pair}`);
+    assert.match(stderr, /shop contains a second URL.*spaces/);
+    assert.doesNotMatch(stdout + stderr, /hunter2/);
+  }
+});
+
 test("the schema is printed with its grants, without a connection", async () => {
   const print = async (url: string) => (await ask("schema", "transactions", url, "--grant", "app")).stdout;
   assert.match(await print("postgres://db1/shop"), /CREATE SCHEMA .*^GRANT .* TO "app";$/ms);
