@@ -13,7 +13,7 @@ import {
   asTransientError,
 } from "@quorate/server";
 
-import { CALL_MS, fatalReporter, started } from "../open/lifetime.ts";
+import { CALL_MS, FatalReporter, started } from "../open/lifetime.ts";
 import { type NodeOptions, settingsOf } from "./options.ts";
 
 /** Hooks with which `Node` and `Documents` extend the embedded node. */
@@ -38,7 +38,7 @@ export class Embedded {
    * lines.
    */
   private readonly serverLogger: Logger;
-  private readonly report: (error: Error) => void;
+  private readonly fatal: FatalReporter;
   private readonly stopping = new AbortController();
   /** The node's addresses, by port name. It is empty until the node is serving. */
   private addresses: Readonly<Record<string, string>> = {};
@@ -62,7 +62,7 @@ export class Embedded {
     this.serverLogger = hasJsonLog ? createLogger(name, logLevel) : forwardingLogger(options.logger ?? consoleLog);
     this.logger = hasJsonLog ? this.serverLogger : (options.logger ?? consoleLog);
     this.timeoutMs = options.timeoutMs ?? CALL_MS;
-    this.report = fatalReporter(this.logger, options.onFatal);
+    this.fatal = new FatalReporter(this.logger, options.onFatal);
     // A node takes no settings from the environment, but it does read the path of the operator token there.
     warnOfUnknownVariables(this.logger);
   }
@@ -100,6 +100,7 @@ export class Embedded {
   }
 
   close(timeoutMs: number): Promise<void> {
+    this.fatal.dismiss();
     this.stopping.abort();
     return (this.closing ??= this.stop(Math.min(timeoutMs, LONGEST_TIMER_MS)));
   }
@@ -147,6 +148,6 @@ export class Embedded {
     if (start.status === "rejected" || this.failure !== undefined) return;
     this.failure = failure;
     await Promise.allSettled([this.close(0)]);
-    this.report(failure);
+    this.fatal.report(failure);
   }
 }

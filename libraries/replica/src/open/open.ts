@@ -18,7 +18,7 @@ import { consoleLog } from "@quorate/net/log";
 
 import { Applier } from "./applier.ts";
 import { checkRestored, loadInitialState } from "./initial-state.ts";
-import { fatalReporter, started } from "./lifetime.ts";
+import { FatalReporter, started } from "./lifetime.ts";
 import type { Chunks, SomeMachine } from "./machine.ts";
 import { APPLIER_SETTINGS, RunningReplica } from "./running-replica.ts";
 import { memorySpool, type Spool } from "./spool.ts";
@@ -108,7 +108,7 @@ const OPTIONS: OptionNames<OpenOptions<SomeMachine>> = {
 export async function open<M extends SomeMachine>(options: OpenOptions<M>): Promise<RunningReplica<M>> {
   checkOptions(options);
   const { machine, protocol = "raft", signal, timeoutMs, electionMs, checkpointBytes, logger = consoleLog } = options;
-  const report = fatalReporter(logger, options.onFatal);
+  const fatal = new FatalReporter(logger, options.onFatal);
   const applier = new Applier(machine, await spoolsIn(options.dataDir));
   // The machine's position decides whether the snapshot in the log is needed, so it must be known before the log is
   // read.
@@ -152,7 +152,8 @@ export async function open<M extends SomeMachine>(options: OpenOptions<M>): Prom
     stop: (graceMs) => host.stop({ graceMs }),
     logger,
     // Do not call `onFatal` before `open` has resolved, because `open` then throws the error itself.
-    onFatal: (error) => (isOpen ? report(error) : undefined),
+    onFatal: (error) => (isOpen ? fatal.report(error) : undefined),
+    onClose: () => fatal.dismiss(),
   });
   const start = async (): Promise<void> => {
     // A failure of the machine stops the host, which then knows only that it was stopped.

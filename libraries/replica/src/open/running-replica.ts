@@ -143,6 +143,8 @@ export interface ReplicaParts<M extends SomeMachine> {
   readonly logger: Log;
   /** Called once if the member has stopped by itself. */
   readonly onFatal: (error: Error) => void;
+  /** Called each time that the application calls `close`. */
+  readonly onClose?: () => void;
 }
 
 /**
@@ -429,6 +431,7 @@ export class RunningReplica<M extends SomeMachine> {
    * process.on("SIGTERM", () => void replica.close());
    */
   async close(options: CloseOptions = {}): Promise<void> {
+    this.parts.onClose?.();
     await this.beginClose(closeTimeout(options, CLOSE_MS), options.timeoutMs ?? MACHINE_CLOSE_MS);
   }
 

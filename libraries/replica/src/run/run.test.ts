@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
+import { once } from "node:events";
 import { test, type TestContext } from "node:test";
 
 import { decode, encode, MalformedInput, text } from "@quorate/kernel";
@@ -121,6 +123,26 @@ test("an error of onOutput stops the member, because the process may wait for th
     assert.match(String(await until(() => errors[0])), /Error: mine/);
     await assert.rejects(member.request(1), { code: "closed" });
   }
+});
+
+test("a member that stops by itself makes its program end with a failure, unless the program has reacted", async () => {
+  const statusOf = (more: string) => {
+    const program = `
+      import { broadcastChannelTransport, json, run } from ${JSON.stringify(import.meta.resolve("@quorate/package/process"))};
+      const member = await run({
+        name: "a", members: ["a"], transport: broadcastChannelTransport("a"), codecs: { messages: json() },
+        process: { onStart: (ctx) => ctx.output(1), onMessage() {} },
+        onOutput() { throw new Error("mine"); },
+        ${more}
+      });`;
+    return once(spawn(process.execPath, ["--input-type=module", "-e", program], { stdio: "ignore" }), "exit");
+  };
+  const closes = "logger: { debug() {}, info() {}, warn() {}, error: () => setTimeout(() => member.close()) }";
+  const statuses = await Promise.all(["", "onFatal() {}", closes].map(statusOf));
+  assert.deepEqual(
+    statuses.map(([status]) => status),
+    [1, 0, 0],
+  );
 });
 
 test("an error of onNote is printed, and the process goes on", async (t) => {

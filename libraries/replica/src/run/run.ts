@@ -13,7 +13,7 @@ import {
 import { consoleLog, type Log } from "@quorate/net/log";
 
 import { Calls } from "../open/calls.ts";
-import { CALL_MS, CLOSE_MS, fatalReporter, started } from "../open/lifetime.ts";
+import { CALL_MS, CLOSE_MS, FatalReporter, started } from "../open/lifetime.ts";
 import { checkedProcess } from "./checked-process.ts";
 
 /** The codecs for a process's messages and records. The built-in protocols export their own, such as `commitCodecs`. */
@@ -57,7 +57,7 @@ export interface RunOptions<V extends Vocabulary, P = Process<V>> extends HostOp
   /**
    * Called if this member has stopped by itself: a handler or `onOutput` has thrown, its disk has failed, or another
    * member has refused it. All further requests reject as `closed`. The error also goes to the `logger`, and is never
-   * thrown.
+   * thrown. Without `onFatal`, a program that runs out of work and has not closed the member ends with the status 1.
    */
   readonly onFatal?: ((error: Error) => void) | undefined;
 }
@@ -139,7 +139,7 @@ export async function run<V extends Vocabulary, P = Process<V>>(
   checkCodecs(codecs, process);
   if (onOutput !== undefined) checkFunction("onOutput", onOutput);
   if (onNote !== undefined) checkFunction("onNote", onNote);
-  const report = fatalReporter(logger, options.onFatal);
+  const fatal = new FatalReporter(logger, options.onFatal);
   const callbacks = new Callbacks(logger);
   const calls = new Calls(
     timeoutMs,
@@ -149,12 +149,14 @@ export async function run<V extends Vocabulary, P = Process<V>>(
   const closedError = (outcome: QuorateError["outcome"]) => new QuorateError("closed", `${name} has stopped`, outcome);
   let closing: Promise<void> | undefined;
   const close = (waitMs: number): Promise<void> => {
+    fatal.dismiss();
     return (closing ??= calls.drained(waitMs).then(() => {
       calls.rejectAll(closedError);
       return node.stop();
     }));
   };
-  const fail = (cause: unknown): void => void close(0).then(() => callbacks.add(() => report(publicError(cause))));
+  const fail = (cause: unknown): void =>
+    void close(0).then(() => callbacks.add(() => fatal.report(publicError(cause))));
   // Once the member is stopping, the requests of `onOutput` are rejected, and there is nothing left to stop.
   const onOutputError = (error: unknown): void => (closing === undefined ? fail(error) : callbacks.onError(error));
   const isPersistent = codecs.records !== undefined && codecs.mayForget !== true;
