@@ -5,7 +5,7 @@
 
 import type { Context, NodeId, Process, RequestId } from "@quorate/kernel";
 import type { Bug } from "@quorate/lab";
-import type { Answer, Call, Session, SessionSettings, SessionState } from "@quorate/chubby-protocol";
+import type { Answer, Call, OpenOp, Session, SessionSettings, SessionState } from "@quorate/chubby-protocol";
 
 import type { CellVocabulary, ClientNote, Operation } from "./vocabulary.ts";
 
@@ -14,6 +14,12 @@ export interface ClientConfig {
   readonly servers: readonly NodeId[];
   readonly settings: SessionSettings;
   readonly Session: typeof Session;
+  /**
+   * Whether the client takes its lock as `Chubby.lock` does: one request opens a new handle and asks for the lock, and
+   * closing the handle releases it. Whenever such a client gets no answer in time, it may give up. Otherwise the client
+   * makes the paper's calls, one by one.
+   */
+  readonly isOneRequest: boolean;
 }
 
 interface Sent {
@@ -180,6 +186,11 @@ export class ClientNode implements Process<CellVocabulary> {
     const on = { session: name, handle: number ?? 0, sequence: ++this.numbers };
     const call = ((): Call => {
       if (type === "read") return { type: "get", path, session: name, principals: [] };
+      if (this.config.isOneRequest && type === "lock" && number === undefined) {
+        return { ...this.open(name, path), mode: "exclusive" };
+      }
+      if (this.config.isOneRequest && type === "unlock" && number !== undefined)
+        return this.withdraw(name, path, number);
       if (number === undefined) return this.open(name, path);
       switch (type) {
         case "write":
@@ -196,11 +207,26 @@ export class ClientNode implements Process<CellVocabulary> {
           return { type: "release", ...on };
       }
     })();
+    this.sendTask(ctx, call);
+  }
+
+  private sendTask(ctx: Ctx, call: Call): void {
     this.taskCall = this.send(ctx, call);
     ctx.setTimer("call", RETRY_MS);
   }
 
-  private open(session: string, path: string): Call {
+  /**
+   * Gives up a lock or a request for it (locks-K7). Returns an `open` that cannot succeed, but whose retry number makes
+   * the cell refuse the earlier ones. Its answer is followed by `close`. A real client needs this `open` only after a
+   * lost answer, but the simulated network may duplicate any request.
+   */
+  private withdraw(session: string, path: string, handle: number): Call {
+    this.lock = undefined;
+    this.handles.delete(path);
+    return { ...this.open(session, "/"), handle, create: "must", retries: ++this.retries };
+  }
+
+  private open(session: string, path: string): OpenOp {
     const isEphemeral = path.startsWith("/ephemeral");
     const about = { rights: ["write"], interests: [], lockDelayMs: 0, create: "may" } as const;
     const file = { isDirectory: false, isEphemeral, contents: new Uint8Array(0), acl: undefined };
@@ -223,18 +249,27 @@ export class ClientNode implements Process<CellVocabulary> {
       return this.finish(ctx, "refused");
     }
     const { call } = taskCall;
-    this.taskCall = this.send(ctx, call.type === "open" ? { ...call, retries: ++this.retries } : call);
-    ctx.setTimer("call", RETRY_MS);
+    const isAsking = call.type === "open" ? call.mode !== undefined : call.type === "acquire" && call.isPatient;
+    if (isAsking && "handle" in call && ctx.choose(2) === 1) {
+      return this.sendTask(ctx, this.withdraw(call.session, task.operation.path, call.handle));
+    }
+    this.sendTask(ctx, call.type === "open" ? { ...call, retries: ++this.retries } : call);
   }
 
   private onTaskAnswer(ctx: Ctx, answer: Answer): void {
     const { session, task, taskCall } = this;
     if (session === undefined || task === undefined || taskCall === undefined) return;
     const { path, type } = task.operation;
+    const { call } = taskCall;
+    const on = { session: session.name, handle: "handle" in call ? call.handle : 0 };
     switch (answer.type) {
       case "opened":
-        if (taskCall.call.type === "open") this.handles.set(path, taskCall.call.handle);
+        this.handles.set(path, on.handle);
         return this.continueTask(ctx);
+      case "requested":
+        this.handles.set(path, on.handle);
+        if (answer.lock === "held") return this.onTaskAnswer(ctx, { type: "held", generation: answer.generation });
+        return this.sendTask(ctx, { type: "acquire", ...on, sequence: 1, mode: "exclusive", isPatient: true });
       case "file":
         session.keep(ctx.now, task.read, answer);
         break;
@@ -243,8 +278,10 @@ export class ClientNode implements Process<CellVocabulary> {
         ctx.note({ type: "held" });
         break;
       case "refused":
+        if (call.type === "open" && call.path === "/") return this.sendTask(ctx, { type: "close", ...on });
         if (answer.code === "invalidHandle") this.handles.delete(path);
         return this.finish(ctx, "refused");
+      case "waiting":
       case "notMaster":
       case "unavailable":
       case "unknown":

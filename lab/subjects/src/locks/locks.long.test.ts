@@ -20,3 +20,7 @@ test("sequencers keep the writes of successive holders in order", () => {
   const line = "chubby@2,clients=3,drifting=1,fileServer=1,seed=99,scenario=pause-lease-holder";
   assert.equal(play(chubby, decodeRun(line, chubby)).finding, undefined);
 });
+
+test("the guarantees hold if a lock is one request, which its client may repeat or give up", () => {
+  assert.equal(seedsProblem(chubby, 20, false, { oneRequest: 1 }), undefined);
+});

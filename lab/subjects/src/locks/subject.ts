@@ -33,6 +33,12 @@ const parameters: Parameters = {
     min: 0,
     max: 1,
   },
+  oneRequest: {
+    summary: "1: one request opens the file and asks for its lock, and a client that gets no answer may give up",
+    fallback: 0,
+    min: 0,
+    max: 1,
+  },
 };
 
 const SESSIONS: SessionSettings = { leaseMs: 2000, holdMs: 1000, clockDriftPermille: 100, graceMs: 3000 };
@@ -56,6 +62,7 @@ function open(settings: Settings, bug: string | undefined): Cluster<CellVocabula
   const hasFileServer = settings["fileServer"] === 1;
   const nodes = [...servers, ...clients, ...(hasFileServer ? [FILE_SERVER] : [])];
   const Client = bug === FORGETS_LOCKS.name ? ForgetsLocks : hasFileServer ? Writer : ClientNode;
+  const isOneRequest = settings["oneRequest"] === 1;
   const isBounded = settings["drifting"] === 0;
   const paxos = multiPaxosDefaults({ voters: servers });
   const planted = cellBugs.find((each) => each.bug.name === bug);
@@ -71,7 +78,7 @@ function open(settings: Settings, bug: string | undefined): Cluster<CellVocabula
     releases: 1,
     recoveryMs: 60_000,
     create: (node) => {
-      if (clients.includes(node)) return new Client({ servers, settings: SESSIONS, Session });
+      if (clients.includes(node)) return new Client({ servers, settings: SESSIONS, Session, isOneRequest });
       if (node === FILE_SERVER) return bug === IGNORES_SEQUENCERS.name ? new Unfenced() : new FileServer();
       const replica = new Replica(new MultiPaxos(paxos), new Cell(), REPLICA_DEFAULTS);
       return new ServerNode(replica, new CellServer(SESSIONS));

@@ -28,7 +28,7 @@ for (const row of LOCK_MODELS) {
     assert.equal(violation, undefined);
     if (coverage !== "stopped") assert.deepEqual(unreached, []);
   });
-  if (model === "handles") continue;
+  if (model === "handles" || model === "requests") continue;
   test(`chubby ${model}: the planted bug is found`, () => {
     const planted = cellBugs.find(({ bug }) => bug.name === BUGS[model]);
     assert.ok(planted, `the exam has no bug for ${model}`);
@@ -50,4 +50,10 @@ test("chubby handles: without retries, a closed handle is opened again", () => {
   const row = LOCK_MODELS.find(({ model }) => model === "handles")!;
   const { violation } = row.plant(() => ({ Cell: WithoutRetries }), { maxStates: 100_000 });
   assert.match(violation?.invariant ?? "nothing", /^locks-H1: /);
+});
+
+test("chubby requests: without retries, a delayed request takes the lock for a client that has given up", () => {
+  const row = LOCK_MODELS.find(({ model }) => model === "requests")!;
+  const { violation } = row.plant(() => ({ Cell: WithoutRetries }), { maxStates: 100_000 });
+  assert.match(violation?.invariant ?? "nothing", /^locks-L3: /);
 });

@@ -13,7 +13,7 @@ export interface LockRow extends CheckableModel {
   plant(make: (config: void) => Partial<CellClasses>, options: RunOptions): Verdict<Vocabulary>;
 }
 
-const USUAL = { ticks: 0, elections: 0, renewals: 0, retries: 0, inFlight: 0 };
+const USUAL = { ticks: 0, elections: 0, renewals: 0, retries: 0, inFlight: 0, oneRequest: 0 };
 
 const read: Operation = { type: "read", path: "/a" };
 const write: Operation = { type: "write", path: "/a" };
@@ -64,6 +64,13 @@ export const LOCK_MODELS: readonly LockRow[] = [
     { retries: 1 },
     [],
     [[write, close]],
+  ),
+  row(
+    "requests",
+    "a lock that is asked for with its open is held once, or not at all if the client gives up",
+    { retries: 1, oneRequest: 1 },
+    ["held"],
+    [[lock]],
   ),
   row(
     "leases",

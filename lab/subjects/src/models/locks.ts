@@ -30,6 +30,8 @@ export interface LockParameters {
   readonly retries: number;
   /** Maximum number of messages in flight; 0: no limit. */
   readonly inFlight: number;
+  /** 1: one request opens a file and asks for its lock. A client may then give up instead of repeating it. */
+  readonly oneRequest: number;
   /** The coverage points (marks) that some run must reach. */
   readonly marks: readonly ClientNote["type"][];
 }
@@ -213,11 +215,11 @@ export type LockModel = Model<CellVocabulary, LockNode, Seen>;
  * @param planted - Classes with a planted bug, which replace the production ones.
  */
 export function lockModel(
-  { before, operations, ticks, elections, renewals, retries, inFlight, marks }: LockParameters,
+  { before, operations, ticks, elections, renewals, retries, inFlight, oneRequest, marks }: LockParameters,
   planted: Partial<CellClasses> = {},
 ): LockModel {
   const classes = { ...PRODUCTION, ...planted };
-  const config = { servers: [SERVERS], settings: SESSIONS, Session: classes.Session };
+  const config = { servers: [SERVERS], settings: SESSIONS, Session: classes.Session, isOneRequest: oneRequest === 1 };
   const clients = operations.map((_, i) => `c${i + 1}`);
   const asksFor = (all: Operations): Ask<CellVocabulary, LockNode>[] => {
     const when = (node: LockNode) => node instanceof ClientNode && node.isReady;

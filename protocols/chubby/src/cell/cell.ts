@@ -195,9 +195,21 @@ export class Cell implements StateMachine<CellResult> {
     const { instance } = node;
     const result = { type: "opened", isCreated: found === undefined, instance } as const;
     const { interests, lockDelayMs } = op;
-    const lock = { lock: "none", mode: "exclusive", since: 0, lockDelayMs } as const;
-    const last = { sequencer: "", sequence: 0, result };
-    this.handles.put({ session, number, path, instance, rights, interests, ...lock, ...last });
+    this.handles.put({
+      session,
+      number,
+      path,
+      instance,
+      rights,
+      interests,
+      lockDelayMs,
+      lock: "none",
+      mode: "exclusive",
+      since: 0,
+      sequencer: "",
+      sequence: 0,
+      result,
+    });
     return result;
   }
 

@@ -55,9 +55,10 @@ export class Files {
 
   put(node: FileNode): void {
     const { path } = node;
-    this.count(this.nodes.get(path), node);
+    const before = this.nodes.get(path);
+    this.count(before, node);
     this.nodes.set(path, node);
-    if (path !== ROOT) this.children.add(parentOf(path), path);
+    if (before === undefined) this.children.add(parentOf(path), path);
     if (node.lockDelayMs > 0) this.delayed.set(path, node);
     else this.delayed.delete(path);
   }

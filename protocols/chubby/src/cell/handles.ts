@@ -4,12 +4,18 @@ import { checksumOf, MultiMap } from "@quorate/kernel";
 
 import { type Handle, handleCodec } from "./records.ts";
 
+interface Entry {
+  readonly handle: Handle;
+  /** The handle's checksum. It is kept, so that replacing or deleting the handle does not have to encode it again. */
+  readonly checksum: number;
+}
+
 export class Handles {
   /** The sum of the checksums of all handles, modulo 2^32. */
   checksum = 0;
   /** Approximate memory of all handles. */
   bytes = 0;
-  private readonly all: Map<string, Handle> = new Map();
+  private readonly all: Map<string, Entry> = new Map();
   private readonly bySession: MultiMap<string, string> = new MultiMap();
   /** The valid handles of each path. A handle becomes invalid when its file is deleted. */
   private readonly byPath: MultiMap<string, string> = new MultiMap();
@@ -22,11 +28,11 @@ export class Handles {
   }
 
   get(session: string, number: number): Handle | undefined {
-    return this.all.get(keyOf(session, number));
+    return this.all.get(keyOf(session, number))?.handle;
   }
 
   values(): readonly Handle[] {
-    return [...this.all.values()];
+    return Array.from(this.all.values(), ({ handle }) => handle);
   }
 
   /** Returns a session's handles, sorted by number so that the order is the same on every replica. */
@@ -63,7 +69,7 @@ export class Handles {
     for (const keys of [holders, waiting]) {
       for (const key of keys) {
         if (first.length === count) break;
-        first.push(this.all.get(key)!);
+        first.push(this.all.get(key)!.handle);
       }
     }
     return { first, length: holders.size + waiting.size };
@@ -86,9 +92,11 @@ export class Handles {
   put(handle: Handle): void {
     const { session, number, path, lock, instance } = handle;
     const key = keyOf(session, number);
-    const before = this.all.get(key);
-    this.all.set(key, handle);
-    this.count(before, handle);
+    const known = this.all.get(key);
+    const before = known?.handle;
+    const entry = { handle, checksum: checksumOf(handleCodec, handle) };
+    this.all.set(key, entry);
+    this.count(known, entry);
     if (before === undefined) this.bySession.add(session, key);
     if (instance === 0) this.byPath.delete(path, key);
     else if (before === undefined) this.byPath.add(path, key);
@@ -101,16 +109,17 @@ export class Handles {
   delete(handle: Handle): void {
     const { session, number, path } = handle;
     const key = keyOf(session, number);
-    this.unlist(this.all.get(key), key);
-    this.count(this.all.get(key), undefined);
+    const known = this.all.get(key);
+    this.unlist(known?.handle, key);
+    this.count(known, undefined);
     this.all.delete(key);
     this.bySession.delete(session, key);
     this.byPath.delete(path, key);
   }
 
-  private count(before: Handle | undefined, after: Handle | undefined): void {
-    this.bytes += sizeOf(after) - sizeOf(before);
-    this.checksum = (this.checksum + checksumOf(handleCodec, after) - checksumOf(handleCodec, before)) >>> 0;
+  private count(before: Entry | undefined, after: Entry | undefined): void {
+    this.bytes += sizeOf(after?.handle) - sizeOf(before?.handle);
+    this.checksum = (this.checksum + (after?.checksum ?? 0) - (before?.checksum ?? 0)) >>> 0;
   }
 
   private unlist(handle: Handle | undefined, key: string): void {
@@ -119,12 +128,15 @@ export class Handles {
   }
 
   private first(keys: ReadonlySet<string>): Handle | undefined {
-    for (const key of keys) return this.all.get(key);
+    for (const key of keys) return this.all.get(key)?.handle;
     return undefined;
   }
 
   private found(keys: ReadonlySet<string>): readonly Handle[] {
-    return Array.from(keys, (key) => this.all.get(key)!);
+    // A loop is several times faster than `Array.from`, and the master comes here for every lock.
+    const handles: Handle[] = [];
+    for (const key of keys) handles.push(this.all.get(key)!.handle);
+    return handles;
   }
 }
 

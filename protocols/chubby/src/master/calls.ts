@@ -1,6 +1,6 @@
 /** What clients ask of a master, and its answers. */
 
-import type { CellOp } from "../cell/commands.ts";
+import type { CellOp, OpenOp } from "../cell/commands.ts";
 import type { HandleEvent } from "../cell/events.ts";
 import type { Acl, LockMode } from "../cell/records.ts";
 import type { CellResult } from "../cell/results.ts";
@@ -31,8 +31,13 @@ export type Read =
   | { readonly type: "lock"; readonly path: string }
   | { readonly type: "check"; readonly sequencer: string };
 
+export interface OpenCall extends OpenOp {
+  /** If given, the call also asks for the file's lock in this mode, and its answer is `requested`. */
+  readonly mode?: LockMode | undefined;
+}
+
 /** Changes that clients ask for. */
-export type Change = Exclude<CellOp, { readonly type: "lead" | "fence" | "elapse" }>;
+export type Change = Exclude<CellOp, { readonly type: "lead" | "fence" | "elapse" | "open" }> | OpenCall;
 
 export type Call = KeepAlive | Read | Change;
 
@@ -71,6 +76,12 @@ export type Answer =
       readonly stat: Stat | undefined;
       readonly contents: Uint8Array;
     }
+  /**
+   * The answer to an `open` with a `mode`: the handle is open, and `lock` says how far it has got. Unless the lock is
+   * held, the client goes on with an `acquire` whose sequence number is 1, to wait or to learn why it was refused.
+   */
+  | { readonly type: "requested"; readonly instance: number; readonly lock: "none" | "waiting" }
+  | { readonly type: "requested"; readonly instance: number; readonly lock: "held"; readonly generation: number }
   | { readonly type: "listing"; readonly children: readonly Stat[] }
   | {
       readonly type: "lock";

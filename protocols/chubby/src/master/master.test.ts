@@ -19,7 +19,8 @@ class TestMaster {
   now = 0;
   private readonly server = new CellServer(SESSION_DEFAULTS);
   private lastCall = 0;
-  private delayed: Extract<Effect, { readonly type: "execute" }>[] = [];
+  /** The commands that a slow log has not executed yet. */
+  delayed: Extract<Effect, { readonly type: "execute" }>[] = [];
 
   constructor(...sessions: readonly string[]) {
     this.run((step) => this.server.onRole(step, true));
@@ -55,6 +56,12 @@ class TestMaster {
   execute(): void {
     const effect = this.delayed.shift();
     if (effect !== undefined) this.commit(effect);
+  }
+
+  /** Lets a slow log refuse its newest command. */
+  refuseLast(): void {
+    const { id } = this.delayed.pop()!;
+    this.run((step) => this.server.onExecuted(step, id, { type: "refused" }));
   }
 
   /** Simulates a failover: this node stops being the master, and then becomes the next one. */
@@ -267,4 +274,73 @@ test("a master that was replaced does not end the sessions of the next one", () 
   for (const session of ["a", "b"]) {
     assert.equal(master.ask(keepAlive(session, 0, 10_000, 2)), "notMaster");
   }
+});
+
+function openAndAcquire(session: string, handle: number, path: string, retries?: number): Call {
+  const about = { rights: ["write"], interests: [], lockDelayMs: 0, create: "may", principals: [] } as const;
+  const file = { isDirectory: false, isEphemeral: false, contents: new Uint8Array(0), acl: undefined };
+  return { type: "open", session, handle, path, ...about, ...file, retries, mode: "exclusive" };
+}
+
+test("an open that asks for the lock submits both commands at once, and is answered after the second", () => {
+  const master = new TestMaster("a");
+  master.isSlow = true;
+  const call = master.send(openAndAcquire("a", 1, "/x"));
+  assert.equal(master.delayed.length, 2);
+  master.execute();
+  assert.equal(master.answers.get(call), undefined);
+  master.execute();
+  assert.deepEqual(master.answers.get(call), { type: "requested", instance: 3, lock: "held", generation: 4 });
+});
+
+test("an open that asks for the lock can be repeated at the next master, whichever commands were executed", () => {
+  for (const executed of [0, 1, 2]) {
+    const master = new TestMaster("a");
+    master.isSlow = true;
+    const first = master.send(openAndAcquire("a", 1, "/x"));
+    for (let i = 0; i < executed; i++) master.execute();
+    master.isSlow = false;
+    master.failOver();
+    assert.equal(master.answers.get(first)?.type, executed === 2 ? "requested" : "unknown");
+    master.send(keepAlive("a", 0, 10_000, 2));
+    const answer = master.answers.get(master.send(openAndAcquire("a", 1, "/x", 1)));
+    const { instance, lockGeneration: generation } = master.cell.files.get("/x")!;
+    assert.deepEqual(answer, { type: "requested", instance, lock: "held", generation });
+    if (executed === 2) assert.deepEqual(answer, master.answers.get(first));
+  }
+});
+
+test("an open that asks for the lock is answered if the log refuses only its acquire, which the client then sends", () => {
+  const master = new TestMaster("a");
+  master.isSlow = true;
+  const call = master.send(openAndAcquire("a", 1, "/x"));
+  master.refuseLast();
+  master.execute();
+  assert.deepEqual(master.answers.get(call), { type: "requested", instance: 3, lock: "none" });
+  master.isSlow = false;
+  const acquire = {
+    type: "acquire",
+    session: "a",
+    handle: 1,
+    sequence: 1,
+    mode: "exclusive",
+    isPatient: true,
+  } as const;
+  assert.equal(master.ask(acquire), "held");
+});
+
+test("an open that asks for the lock of a new file waits until clients have dropped it from their caches", () => {
+  const master = new TestMaster("a", "b");
+  master.cache("b", "/x");
+  const call = master.send(openAndAcquire("a", 1, "/x"));
+  assert.deepEqual([master.answers.get(call), master.cell.files.get("/x")], [undefined, undefined]);
+  master.send(keepAlive("b", 1));
+  assert.equal(master.cell.handles.get("a", 1)?.lock, "held");
+});
+
+test("an open that asks for the lock does not lock another file that has its handle number", () => {
+  const master = new TestMaster("a");
+  master.open(1, "/other");
+  assert.equal(master.ask(openAndAcquire("a", 1, "/x")), "refused");
+  assert.equal(master.cell.handles.get("a", 1)?.lock, "none");
 });

@@ -27,6 +27,7 @@ import { BlockedChanges } from "./blocked-changes.ts";
 import { CachedFiles } from "./cached-files.ts";
 import type { Answer, Call, Change, KeepAlive, Notice, Read } from "./calls.ts";
 import { Lease } from "./lease.ts";
+import { acquireAfter, refusalOfReuse, requested } from "./open-and-acquire.ts";
 import { minLeftMs, type SessionSettings } from "./settings.ts";
 import type { Step } from "./step.ts";
 import { view } from "./views.ts";
@@ -43,13 +44,18 @@ const MAX_ENDED_AT_ONCE = 500;
 type Running =
   | { readonly type: "read"; readonly call: number; readonly read: Read }
   | { readonly type: "leases"; readonly sessions: readonly string[]; readonly at: number }
+  /** The `acquire` of a call that opens a file and asks for its lock, once the `open` has its result. */
+  | { readonly type: "lock"; readonly call: number | undefined; readonly op: OpenOp; readonly opened: CellResult }
   | ChangeCall;
+
+/** A command of the master's own, or a client's change. */
+type Op = Exclude<CellOp, OpenOp> | Change;
 
 interface ChangeCall {
   readonly type: "change";
   /** The client call to answer; undefined for a change that the master makes by itself. */
   readonly call: number | undefined;
-  readonly op: CellOp;
+  readonly op: Op;
   readonly at: number;
   /** The files that clients must not cache until the change is done. */
   readonly paths: readonly string[];
@@ -170,6 +176,7 @@ export class Master {
     const isStale = result?.type === "refused" && result.code === "staleEpoch";
     const change = this.running.get(id);
     this.running.delete(id);
+    if (change?.type === "lock") return step.answer(change.call, requested(step.cell, change.op, change.opened));
     if (change?.type !== "change") return;
     this.cached.end(change.paths);
     const { call, op, at } = change;
@@ -180,6 +187,12 @@ export class Master {
       return step.answer(call, { type: "unavailable" });
     }
     if (isStale) return step.answer(call, NOT_MASTER);
+    if (op.type === "open" && op.mode !== undefined) {
+      // The `acquire` has the next id. It has ended already if the log has refused it.
+      if (!this.running.has(id + 1)) return step.answer(call, requested(step.cell, op, result));
+      this.running.set(id + 1, { type: "lock", call, op, opened: result });
+      return;
+    }
     if (op.type === "begin" && result.type === "done") {
       const { session } = op;
       // The session may already have a lease if the client has retried its request.
@@ -234,7 +247,7 @@ export class Master {
   end(step: Step): void {
     for (const running of this.running.values()) {
       if (running.type === "read") step.answer(running.call, NOT_MASTER);
-      if (running.type === "change") step.answer(running.call, { type: "unknown" });
+      if (running.type === "change" || running.type === "lock") step.answer(running.call, { type: "unknown" });
     }
     for (const { call } of this.postponed) step.answer(call, NOT_MASTER);
     for (const { call } of this.blocked.all()) step.answer(call, NOT_MASTER);
@@ -385,7 +398,7 @@ export class Master {
     return true;
   }
 
-  private change(step: Step, call: number | undefined, op: Change | CellOp): void {
+  private change(step: Step, call: number | undefined, op: Op): void {
     if (op.type === "end") {
       for (const session of op.sessions) {
         this.setEnding(session, true);
@@ -395,6 +408,8 @@ export class Master {
     if (op.type === "open" && this.leases.get(op.session)?.isEnding === true) {
       return step.answer(call, EXPIRED);
     }
+    const refusal = op.type === "open" && op.mode !== undefined ? refusalOfReuse(step.cell, op) : undefined;
+    if (refusal !== undefined) return step.answer(call, refusal);
     const paths = this.changedBy(step.cell, op);
     if (paths.length > 0 && this.inherited.size > 0) {
       this.postponed.push({ call, op });
@@ -478,8 +493,10 @@ export class Master {
 
   private execute(step: Step, change: ChangeCall): void {
     this.running.set(++this.lastId, change);
-    const command = encode(commandCodec, { epoch: this.epoch, op: change.op });
-    step.effects.push({ type: "execute", id: this.lastId, command });
+    const { op, at } = change;
+    step.effects.push({ type: "execute", id: this.lastId, command: encode(commandCodec, { epoch: this.epoch, op }) });
+    if (op.type !== "open" || op.mode === undefined) return;
+    this.execute(step, { type: "change", call: undefined, op: acquireAfter(op, op.mode), at, paths: [] });
   }
 
   /** Whether a client may cache the file that it reads now. If so, it receives a notice before the file changes. */

@@ -1,5 +1,7 @@
 /** A WebSocket connection to a node, with many calls at a time. The server's part is in `call-port.ts`. */
 
+import type { Socket } from "node:net";
+
 import type { ClientTls } from "@quorate/calls";
 import { checkServerIdentity, parseAddress, resolver } from "@quorate/net";
 import type { ClientOptions, WebSocket } from "ws";
@@ -40,6 +42,8 @@ export class CallSocket {
   wasAccepted = false;
   /** The connection. It is undefined while the `ws` package is being loaded. */
   private socket: WebSocket | undefined;
+  /** The TCP or TLS socket below the WebSocket, once the node has accepted the connection. */
+  private stream: Socket | undefined;
   private readonly pending = new Map<number, Pending>();
   /** Sends the requests that are queued until the connection is open. */
   private readonly early: (() => void)[] = [];
@@ -75,6 +79,7 @@ export class CallSocket {
       endLimit();
       if (!this.wasAccepted) attempt.fail();
     });
+    socket.on("upgrade", (response) => (this.stream = response.socket));
     socket.on("open", () => {
       endLimit();
       this.wasAccepted = true;
@@ -123,17 +128,27 @@ export class CallSocket {
       this.pending.set(number, { resolve, reject, timer });
       const more = authorization === undefined ? [] : [authorization];
       const request = JSON.stringify([number, name, body, ...more]);
-      if (this.wasAccepted) this.socket?.send(request);
-      else
-        this.early.push(() =>
-          signal?.aborted === true ? this.settle(number, UNANSWERED) : this.socket?.send(request),
-        );
+      if (this.wasAccepted) this.send(request);
+      else this.early.push(() => (signal?.aborted === true ? this.settle(number, UNANSWERED) : this.send(request)));
     });
   }
 
   /** Closes the connection. All unanswered calls fail. */
   close(): void {
     this.end(new Error(`the connection to ${this.endpoint} was closed`));
+  }
+
+  /**
+   * Sends a request at the end of this turn of the event loop, in one write with the turn's other requests. That saves
+   * system calls on both sides, and lets the master put them into one batch of its log.
+   */
+  private send(request: string): void {
+    const { stream } = this;
+    if (stream?.writableCorked === 0) {
+      stream.cork();
+      setImmediate(() => stream.uncork());
+    }
+    this.socket?.send(request);
   }
 
   private end(fault: Error): void {

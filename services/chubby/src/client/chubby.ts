@@ -47,7 +47,15 @@ import { ChubbyError, closed, hasReason, isRead, refusal } from "./errors.ts";
 import type { HeldLock } from "./held-lock.ts";
 import { ANSWER_MS, LiveSession, type SessionEvent, type SessionListener } from "./live-session.ts";
 import { type JsonAnswer, MasterClient, type MasterOptions, untilAnswered } from "./master-client.ts";
-import { ACQUIRE_OPTIONS, type AcquireOptions, type FileCalls, type FileContents, OpenFile } from "./open-file.ts";
+import {
+  ACQUIRE_OPTIONS,
+  type AcquireOptions,
+  type FileCalls,
+  type FileContents,
+  OpenFile,
+  type Retrying,
+} from "./open-file.ts";
+import { callOpen, LockRequest } from "./open-requests.ts";
 
 export interface ChubbyOptions extends MasterOptions {
   readonly onEvent?: ((event: SessionEvent) => void) | undefined;
@@ -179,7 +187,7 @@ export class Chubby {
       timeoutMs: this.timeoutMs,
       running: new Set(),
       read: (path, limit) => this.readWithin(path, limit),
-      call: (name, body, limit) => this.call(name, body, limit),
+      call: (name, body, limit, retrying) => this.call(name, body, limit, retrying),
       onClosed: (handle) => void this.files.delete(handle),
     };
   }
@@ -307,56 +315,47 @@ export class Chubby {
   /**
    * Opens a file under a given handle number. After an `unreachable` error, the call may be repeated with the same
    * handle.
+   * @param request - Sends the request in place of a plain `open`, and asks for the lock with it.
    * @internal
    */
-  async openHandle(handle: number, path: string, options: OpenFileOptions, limit?: Limit): Promise<OpenFile> {
+  async openHandle(
+    handle: number,
+    path: string,
+    options: OpenFileOptions,
+    limit?: Limit,
+    request?: LockRequest,
+  ): Promise<OpenFile> {
     const session = await this.current(limit);
     const { onEvent, contents, signal: _signal, timeoutMs: _timeoutMs, ...rest } = options;
     const early: [EventName, string][] = [];
     this.earlyEvents.set(handle, early);
-    const opening = this.callOpen(session, limit, {
-      ...rest,
+    const { epoch } = session.session;
+    const body = {
       session: session.name,
       handle,
       path,
+      ...rest,
       ...(contents !== undefined && { contents: base64Of(contents) }),
-    });
+    };
     let answer: JsonAnswer;
     try {
-      answer = await opening;
+      answer = await (request?.send(session, body, limit) ?? callOpen(this.calls, session, "open", body, limit));
     } finally {
       this.earlyEvents.delete(handle);
     }
-    if (answer.type !== "opened") throw new Error(`unexpected response to open: ${answer.type}`);
+    if (answer.type !== "opened" && answer.type !== "requested")
+      throw new Error(`unexpected response to open: ${answer.type}`);
     // If the session has expired meanwhile, the handle is invalid already, and nothing would tell its listener.
     if (session.hasExpired) throw refusal("open", "expired", `the session expired while ${path} was opened`);
-    const { isCreated, instance } = answer;
-    const file = new OpenFile(this.calls, session, { path, isCreated, instance, handle }, onEvent);
+    const isCreated = answer.type === "opened" && answer.isCreated;
+    const file = new OpenFile(this.calls, session, { path, isCreated, instance: answer.instance, handle }, onEvent);
+    if (answer.type === "requested") file.requested = answer;
+    // The lock may have been broken while its grant was on the way, and a failover may have lost the event about that.
+    if (session.session.epoch !== epoch || early.some(([event]) => event === "lockLost")) file.endLock();
     this.files.set(handle, file);
     // Let the caller get the handle first, because its listener may use it.
     for (const event of early) setImmediate(() => this.notifyHandle(handle, ...event));
     return file;
-  }
-
-  /**
-   * Sends `open` until it is answered. Each retry carries a higher `retries` number, which makes the cell refuse
-   * delayed duplicates of earlier tries.
-   */
-  private async callOpen(session: LiveSession, limit: Limit | undefined, body: object): Promise<JsonAnswer> {
-    const repetition = (): object => ({ ...body, retries: ++session.retries });
-    for (;;) {
-      const { retries } = session;
-      try {
-        return await this.call("open", retries === 0 ? body : { ...body, retries }, limit, repetition);
-      } catch (error) {
-        // The caller may repeat this `open`. Increase the session's retry counter now, so that the repetition makes the
-        // cell refuse any delayed copy of this try.
-        if (hasReason(error, "unreachable") || limit?.signal.aborted === true) session.retries++;
-        // `staleRequest` means that another `open` with a higher retry number has overtaken this one. Send this one
-        // again with the current number.
-        if (!hasReason(error, "staleRequest")) throw error;
-      }
-    }
   }
 
   /**
@@ -371,7 +370,8 @@ export class Chubby {
    */
   async lock(path: string, options: AcquireOptions & OpenFileOptions = {}): Promise<HeldLock> {
     checkOpen(path, options, LOCK_OPTIONS);
-    const { mode: _, ...open } = options;
+    const { mode: _, create = "may", ...rest } = options;
+    const open = { create, ...rest };
     const mode = modeOf(options);
     return withLimit(options, (limit) => this.lockWithin(path, mode, open, limit), LOCK_OPTIONS, path);
   }
@@ -381,7 +381,7 @@ export class Chubby {
     for (let file: OpenFile | undefined; ;) {
       try {
         // Each call has its own handle, because the cell queues handles, and gives each holder a new sequencer.
-        file ??= await this.openForLock(path, open, limit);
+        file ??= await this.openForLock(path, mode, open, limit);
         return this.granted({ file, lock: await file.acquireWithin(mode, limit), lockDelayMs: open.lockDelayMs ?? 0 });
       } catch (error) {
         if (hasReason(error, "lockLost") && limit?.signal.aborted !== true) continue;
@@ -476,17 +476,20 @@ export class Chubby {
 
   /**
    * Sends a call, and retries until a master answers it. The caller may safely repeat it as well.
-   * @param repetition - Returns the body of each further attempt.
    * @internal
    */
-  async call(name: string, body: object, limit?: Limit, repetition = (): object => body): Promise<JsonAnswer> {
+  async call(name: string, body: object, limit?: Limit, retrying?: Retrying): Promise<JsonAnswer> {
     // Wait up to a whole lease for the answer. Before a change, the master may have to wait until an unreachable
     // client's lease has expired.
     const waitMs = this.settings.leaseMs + ANSWER_MS;
     let attempts = 0;
     const request = () => {
       if (this.isClosed) throw closed(attempts === 0 || isRead(name) ? "never" : "unknown");
-      return { body: attempts++ === 0 ? body : repetition(), waitMs };
+      return {
+        body: attempts++ === 0 ? body : (retrying?.repetition() ?? body),
+        waitMs,
+        onUnknown: retrying?.onUnknown,
+      };
     };
     try {
       return await this.master.call(name, this.timeoutMs, request, limit);
@@ -547,13 +550,32 @@ export class Chubby {
     return live;
   }
 
-  private openForLock(path: string, options: OpenFileOptions, limit: Limit | undefined): Promise<OpenFile> {
-    const handle = this.newHandle();
-    return untilAnswered(
-      () => this.openHandle(handle, path, { ...options, create: options.create ?? "may" }, limit),
+  /** Opens a new handle and asks for its lock. If this fails, it leaves neither of them behind. */
+  private async openForLock(path: string, mode: LockMode, open: OpenFileOptions, limit?: Limit): Promise<OpenFile> {
+    const request = new LockRequest(this.calls, this.newHandle(), mode);
+    const opening = untilAnswered(
+      () => this.openHandle(request.handle, path, open, limit, request),
       limit,
       ({ message }) => this.calls.logger.warn(`still waiting for the lock of ${path}: ${message}`),
     );
+    let withdrawal: Promise<void> | undefined;
+    const withdraw = (): Promise<void> => (withdrawal ??= request.withdraw());
+    // A call that gives up waits a moment for the lock to be released, so that its caller does not find it taken.
+    const leave = (): void => {
+      if (request.session === undefined) return;
+      limit!.leaving = opening.then((file) => file.closeNow().catch(() => {}), withdraw);
+    };
+    limit?.signal.addEventListener("abort", leave);
+    try {
+      return await opening;
+    } catch (error) {
+      void withdraw();
+      if (!request.wasExecuted(error)) throw error;
+    } finally {
+      limit?.signal.removeEventListener("abort", leave);
+    }
+    // The handle is of no use without the answer to its `open`, so start again. The file exists by now.
+    return this.openForLock(path, mode, open.create === "must" ? { ...open, create: "may" } : open, limit);
   }
 
   /** Remembers a lock until it is released, which closes its file. */

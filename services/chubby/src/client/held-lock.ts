@@ -16,7 +16,9 @@ export class HeldLock {
   private readonly isCertain: () => boolean;
   private readonly giveUp: () => Promise<void>;
   private readonly timeoutMs: number;
-  private controller = new AbortController();
+  private hasEnded = false;
+  /** It is created when somebody reads {@link signal}, because aborting one is the most expensive part of a release. */
+  private controller: AbortController | undefined;
   /** The release is sent only once, because another might free the lock after this client has acquired it again. */
   private released: Promise<void> | undefined;
   private closing: Promise<unknown> | undefined;
@@ -48,7 +50,7 @@ export class HeldLock {
    * kept the lock for you. If you do not want to carry on, release the lock.
    */
   get isHeld(): boolean {
-    return !this.controller.signal.aborted && this.isCertain();
+    return !this.hasEnded && this.isCertain();
   }
 
   /**
@@ -58,6 +60,10 @@ export class HeldLock {
    * await fetch(url, { headers: { sequencer: lock.sequencer }, signal: lock.signal });
    */
   get signal(): AbortSignal {
+    if (this.controller === undefined) {
+      this.controller = new AbortController();
+      if (this.hasEnded) this.controller.abort();
+    }
     return this.controller.signal;
   }
 
@@ -93,12 +99,15 @@ export class HeldLock {
 
   /** @internal */
   end(): void {
-    detached(() => this.controller.abort());
+    const { controller } = this;
+    this.hasEnded = true;
+    if (controller !== undefined) detached(() => controller.abort());
   }
 
   /** @internal */
   resume(): void {
-    this.controller = new AbortController();
+    this.hasEnded = false;
+    this.controller = undefined;
   }
 
   private releaseOnce(): Promise<void> {

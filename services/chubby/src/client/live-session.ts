@@ -51,6 +51,8 @@ export class LiveSession {
   readonly session: Session;
   /** How often an `open` was repeated in this session. */
   retries = 0;
+  /** Turns false if a node of an earlier release refuses `openAndAcquire`. The next master is asked again. */
+  canOpenAndAcquire = true;
   isClosed = false;
   private readonly master: MasterClient;
   private readonly settings: SessionSettings;
@@ -152,6 +154,7 @@ export class LiveSession {
           this.observe();
         } else if (answer.type === "failover") {
           this.session.follow(answer.epoch);
+          this.canOpenAndAcquire = true;
           this.listener.onSession("failover");
           // An operator may have broken a lock, and the old master may have failed before reporting that. A renewed
           // lease would vouch for that lock, so ask the new master about each lock before the next KeepAlive.

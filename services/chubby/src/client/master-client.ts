@@ -31,6 +31,8 @@ interface MasterRequest {
   readonly waitMs: number;
   /** The authorization of the client on whose behalf a proxy sends the call. */
   readonly authorization?: string;
+  /** Is called if the attempt fails in such a way that the call may have been executed, or may still be. */
+  readonly onUnknown?: (() => void) | undefined;
 }
 
 const RETRY_MS = 50;
@@ -63,7 +65,15 @@ export class MasterClient {
     const options = { effect, deadline: performance.now() + requestMs(timeoutMs, limit), unavailable } as const;
     try {
       return await this.connections.run(
-        ({ connection }, leftMs) => this.send<T>(name, request(leftMs), connection, limit?.signal),
+        async ({ connection }, leftMs) => {
+          const attempt = request(leftMs);
+          try {
+            return await this.send<T>(name, attempt, connection, limit?.signal);
+          } catch (error) {
+            if (error instanceof NodeFailure && error.type === "unknown") attempt.onUnknown?.();
+            throw error;
+          }
+        },
         options,
         limit,
       );

@@ -50,6 +50,19 @@ export interface FileContents {
 }
 
 /**
+ * What a call does about failed attempts, besides trying again.
+ * @internal
+ */
+export interface Retrying {
+  /** Returns the body of each further attempt. */
+  readonly repetition: () => object;
+  /** Is called after each attempt that has failed, but may have been executed or may still be. */
+  readonly onUnknown: (() => void) | undefined;
+}
+
+type Requested = Extract<JsonAnswer, { readonly type: "requested" }>;
+
+/**
  * The part of the client that files use.
  * @internal
  */
@@ -59,7 +72,7 @@ export interface FileCalls {
   /** The changes of all files that are in progress. Closing the client waits for them. */
   readonly running: Set<Promise<unknown>>;
   read(path: string, limit?: Limit): Promise<FileContents | undefined>;
-  call(name: string, body: object, limit?: Limit): Promise<JsonAnswer>;
+  call(name: string, body: object, limit?: Limit, retrying?: Retrying): Promise<JsonAnswer>;
   onClosed(handle: number): void;
 }
 
@@ -82,6 +95,12 @@ export class OpenFile {
    * @internal
    */
   releaseLock: () => Promise<void> = () => this.giveUp();
+  /**
+   * The master's answer, if the request that opened this handle has also asked for the lock. That was the handle's
+   * first change, which the first {@link acquireWithin} continues.
+   * @internal
+   */
+  requested: Requested | undefined;
   private readonly calls: FileCalls;
   private readonly session: LiveSession;
   private readonly handle: number;
@@ -209,9 +228,16 @@ export class OpenFile {
   acquireWithin(mode: LockMode, limit: Limit | undefined): Promise<HeldLock> {
     this.waiting++;
     return this.request(limit, async () => {
+      const { requested } = this;
+      this.requested = undefined;
+      if (requested?.lock === "held" && this.losses === 0 && this.session.isValid) {
+        this.sequence++;
+        return this.hold(requested.generation, mode);
+      }
+      if (requested?.lock === "waiting" && limit !== undefined) limit.isBusy = true;
       // The master answers a waiting request late. So if the wait has a timeout, first find out whether the lock is
       // busy.
-      if (limit?.timeoutMs !== undefined) {
+      if (limit?.timeoutMs !== undefined && (requested?.lock ?? "none") === "none") {
         const lock = await this.takeIfFree(mode, limit);
         if (lock !== undefined) return lock;
         limit.isBusy = true;
@@ -416,10 +442,8 @@ export class OpenFile {
     if (this.hasExpired) throw new ChubbyError("expired", `the session of ${this.path} has expired`, "unknown");
   }
 
-  private hold(answer: JsonAnswer, mode: LockMode): HeldLock {
+  private hold(generation: number, mode: LockMode): HeldLock {
     const { path, session } = this;
-    if (answer.type !== "held") throw new Error(`unexpected response to acquire: ${answer.type}`);
-    const { generation } = answer;
     const sequencer = sequencerText({ mode, generation, path });
     if (this.lock?.sequencer === sequencer && this.lock.isHeld) return this.lock;
     // If this handle still has an earlier lock, mark it as ended. That lock was lost, but the event that says so may
@@ -513,7 +537,8 @@ export class OpenFile {
       // Ask again if the lock is not granted yet. Also ask again if a lock was lost during the call, because the answer
       // may then be outdated.
       if (answer.type === "waiting" || losses !== this.losses) continue;
-      if (this.session.isValid) return this.hold(answer, mode);
+      if (answer.type !== "held") throw new Error(`unexpected response to acquire: ${answer.type}`);
+      if (this.session.isValid) return this.hold(answer.generation, mode);
       // The lock was granted, but the session's lease is in doubt ("jeopardy"). The session may expire and the lock
       // pass to another client without this one noticing. So wait and ask again instead of returning the lock.
       await pause(JEOPARDY_MS);

@@ -376,7 +376,8 @@ test("a lock leaves no handle behind if the answer to its open is lost for longe
   const ask = master.send.bind(master);
   t.mock.method(master, "send", async (name: string, ...rest: readonly unknown[]) => {
     const answer = await ask(name, ...rest);
-    if (name === "open" && warnings.length === 0) throw new NodeFailure("unknown", "no answer", { keepsNode: true });
+    if (name === "openAndAcquire" && warnings.length === 0)
+      throw new NodeFailure("unknown", "no answer", { keepsNode: true });
     return answer;
   });
   await (await cell.lock("/x", { isEphemeral: true })).release({ timeoutMs: Infinity });

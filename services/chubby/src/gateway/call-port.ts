@@ -137,6 +137,7 @@ class ServedConnection {
     const [number, name, body, authorization] = call;
     const handler = this.handlers.get(name);
     if (handler === undefined) {
+      // Later clients recognize this text, and fall back to older calls.
       const reason = `there is no call ${name}`;
       return this.refuse(number, responseTo({ type: "refused", code: "badRequest", reason }));
     }
@@ -157,9 +158,9 @@ class ServedConnection {
     this.answers.push(answer);
     if (this.isFlushing) return;
     this.isFlushing = true;
-    // If other calls are pending, wait until the end of this tick, so that their answers can leave in the same write.
-    if (this.pendingBytes > answer.bytes) process.nextTick(() => this.flush());
-    else this.flush();
+    // Wait until the end of this tick, so that the answers to a batch of the log, or to requests that have arrived
+    // together, leave in one write.
+    process.nextTick(() => this.flush());
   }
 
   private flush(): void {

@@ -56,35 +56,35 @@ function setOf<const Words extends readonly string[]>(words: Words) {
   return v.pipe(v.array(v.picklist(words)), v.maxLength(words.length));
 }
 
+const mode = v.optional(v.picklist(LOCK_MODES), "exclusive");
+const open = {
+  ...handle,
+  path,
+  rights: v.optional(setOf(RIGHTS), ["read", "write"]),
+  interests: v.optional(setOf(INTERESTS), []),
+  lockDelayMs: v.optional(v.pipe(whole, v.maxValue(MAX_DELAY_MS)), 0),
+  create: v.optional(v.picklist(CREATIONS), "never"),
+  isDirectory: v.optional(v.boolean(), false),
+  isEphemeral: v.optional(v.boolean(), false),
+  contents: v.optional(contents, ""),
+  acl: v.optional(acl),
+  retries: v.optional(whole),
+};
+
 /** Calls that clients can send. */
-export type CallName = Exclude<Call["type"], "break">;
+export type CallName = Exclude<Call["type"], "break"> | "openAndAcquire";
 
 const schemas: { readonly [name in CallName]: v.GenericSchema<unknown, object> } = {
   begin: v.strictObject({}),
   keepAlive: v.strictObject({ session, epoch: whole, seen: whole, leftMs: v.optional(whole, Number.MAX_SAFE_INTEGER) }),
   end: v.strictObject({ session }),
-  open: v.strictObject({
-    ...handle,
-    path,
-    rights: v.optional(setOf(RIGHTS), ["read", "write"]),
-    interests: v.optional(setOf(INTERESTS), []),
-    lockDelayMs: v.optional(v.pipe(whole, v.maxValue(MAX_DELAY_MS)), 0),
-    create: v.optional(v.picklist(CREATIONS), "never"),
-    isDirectory: v.optional(v.boolean(), false),
-    isEphemeral: v.optional(v.boolean(), false),
-    contents: v.optional(contents, ""),
-    acl: v.optional(acl),
-    retries: v.optional(whole),
-  }),
+  open: v.strictObject(open),
+  openAndAcquire: v.strictObject({ ...open, mode }),
   close: v.strictObject(handle),
   set: v.strictObject({ ...change, contents, generation }),
   setAcl: v.strictObject({ ...change, acl, generation }),
   delete: v.strictObject(change),
-  acquire: v.strictObject({
-    ...change,
-    mode: v.optional(v.picklist(LOCK_MODES), "exclusive"),
-    isPatient: v.optional(v.boolean(), true),
-  }),
+  acquire: v.strictObject({ ...change, mode, isPatient: v.optional(v.boolean(), true) }),
   release: v.strictObject(change),
   setSequencer: v.strictObject({ ...change, sequencer }),
   get: v.strictObject({ path, session: v.optional(session, "") }),
@@ -130,8 +130,7 @@ export function readCall(name: CallName, body: unknown, principals: readonly str
     return { type: name, sessions: [ended], isAbnormal: false };
   }
   // The cast is safe because each schema yields the fields of its call. Calls that need no principals ignore them.
-  const optional = { generation: undefined, acl: undefined };
-  return { ...optional, ...parsed.output, type: name, principals } as unknown as Call;
+  return Object.assign(parsed.output, { type: name === "openAndAcquire" ? "open" : name, principals }) as Call;
 }
 
 const keepAliveBatch = v.strictObject({ calls: v.pipe(v.array(schemas.keepAlive), v.maxLength(MAX_BATCH)) });

@@ -82,18 +82,31 @@ async function converse(t: TestContext, requests: readonly (Request | Exchange)[
   return exchanges;
 }
 
-const stored = (t: TestContext) => storedJson("calls-of-chubby-1", () => converse(t, REQUESTS));
+/** A later addition to version 1: a free lock, a repetition, a busy lock, a missing right, and a missing file. */
+const LOCK_REQUESTS: readonly Request[] = [
+  ["begin", {}],
+  ["openAndAcquire", { ...first, path: "/x", create: "must", mode: "exclusive", lockDelayMs: 5 }],
+  ["openAndAcquire", { ...first, path: "/x", create: "must", retries: 1 }],
+  ["openAndAcquire", { ...second, path: "/x", mode: "shared", retries: 1 }],
+  ["openAndAcquire", { session, handle: 3, path: "/x", rights: ["read"], retries: 1 }],
+  ["openAndAcquire", { session, handle: 4, path: "/missing", retries: 1 }],
+];
+
+const stored = async (t: TestContext) => [
+  await storedJson("calls-of-chubby-1", () => converse(t, REQUESTS)),
+  await storedJson("locks-of-chubby-1", () => converse(t, LOCK_REQUESTS)),
+];
 
 test("a cell gives the stored answers to the stored calls", async (t) => {
-  const exchanges = await stored(t);
-  assert.deepEqual(new Set(exchanges.map(([name]) => name)), new Set([...CALL_NAMES, "keepAlives"]));
-  assert.deepEqual(await converse(t, exchanges), exchanges);
+  const conversations = await stored(t);
+  assert.deepEqual(new Set(conversations.flat().map(([name]) => name)), new Set([...CALL_NAMES, "keepAlives"]));
+  for (const exchanges of conversations) assert.deepEqual(await converse(t, exchanges), exchanges);
 });
 
 test("the client sends only fields that the stored calls have, because an earlier node refuses others", async (t) => {
   const fieldsOf = ([name, body]: readonly [string, object, ...unknown[]]) =>
     Object.keys(body).map((field) => `${name}.${field}`);
-  const known = new Set((await stored(t)).flatMap(fieldsOf));
+  const known = new Set((await stored(t)).flat().flatMap(fieldsOf));
   const { mock } = t.mock.method(CallSocket.prototype, "call");
   const client = new Chubby({ endpoints: [await startCell(t)], settings: SETTINGS });
   closeFirst(t, client);

@@ -61,7 +61,7 @@ const TICK_MS = 200;
  */
 export const CELL_BYTES: number = Math.min(2 ** 30, Math.floor(getHeapStatistics().heap_size_limit / 4));
 /** The calls that can make the cell grow, and are therefore refused once the quota is exceeded. */
-const GROWING: ReadonlySet<CallName> = new Set(["begin", "open", "set", "setAcl", "setSequencer"]);
+const GROWING: ReadonlySet<Call["type"]> = new Set(["begin", "open", "set", "setAcl", "setSequencer"]);
 /**
  * How far new sessions, and handles of existing files, may exceed the quota. A client needs both to delete a file, so
  * without this margin a full cell could never be emptied.
@@ -150,7 +150,6 @@ export class ChubbyServer {
   }
 
   private handlerOf(name: CallName): CallHandler {
-    const isGrowing = GROWING.has(name);
     return (body, caller, reply) => {
       // A KeepAlive needs no name, because only an admitted client has a session, and a proxy sends it without one.
       if (name !== "keepAlive" && !this.identities.admits(caller)) return reply(refusal("permission", NAMELESS));
@@ -159,7 +158,8 @@ export class ChubbyServer {
       // Keep serving KeepAlives during a shutdown. A running write may be waiting for clients to invalidate their
       // caches, and they acknowledge that in their KeepAlives.
       if (this.isDraining && call.type !== "keepAlive") return reply(responseTo({ type: "notMaster" }));
-      if (isGrowing && this.quota.isExceededBy(this.marginOf(call))) return reply(refusal("quota", "the cell is full"));
+      if (GROWING.has(call.type) && this.quota.isExceededBy(this.marginOf(call)))
+        return reply(refusal("quota", "the cell is full"));
       const openList = this.isMaster ? openListIn(this.cell, call) : undefined;
       if (openList !== undefined) return reply(refusal("badRequest", openList));
       this.ask(call, caller, (answer) => reply(() => responseTo(answer)));
