@@ -23,7 +23,7 @@ const PART_BYTES = 500_000;
 
 /** Joins the peers, and returns a replica that stays in step with theirs. */
 async function share(name: string, seeds: string[]) {
-  const mesh = await Mesh.join<Messages>({ name, listen: "127.0.0.1:0", seeds });
+  const mesh = await Mesh.join<Messages>({ name, cluster: "list", listen: "127.0.0.1:0", seeds });
   // Each start takes a new actor, because a process that was killed has forgotten its edits.
   const actor = crypto.randomUUID().slice(-12);
   const replica = new Replica(list(lww.string), actor);

@@ -8,8 +8,8 @@ import { Mesh } from "quorate/mesh";
 /** How many of each item the customer wants. */
 type Cart = Record<string, number>;
 
-const web1 = await Mesh.join({ name: "web-1", listen: "127.0.0.1:0" });
-const web2 = await Mesh.join({ name: "web-2", listen: "127.0.0.1:0", seeds: [web1.address] });
+const web1 = await Mesh.join({ name: "web-1", cluster: "shop", listen: "127.0.0.1:0" });
+const web2 = await Mesh.join({ name: "web-2", cluster: "shop", listen: "127.0.0.1:0", seeds: [web1.address] });
 
 web1.register<Cart>("cart/7").set({ pens: 3 }); // from the phone
 web2.register<Cart>("cart/7").set({ pens: 1, ink: 2 }); // from the laptop, before the first write has arrived

@@ -16,6 +16,7 @@ const mesh = await Mesh.join({
   // Other machines may connect only if there is a secret.
   listen: `${HOST ?? (MESH_SECRET ? "0.0.0.0" : "127.0.0.1")}:${MESH_PORT}`,
   seeds: MESH_SEEDS?.split(","),
+  cluster: "chat",
   secret: MESH_SECRET,
 });
 

@@ -13,6 +13,7 @@ const mesh = await Mesh.join({
   name: `api-${PORT}`,
   listen: `${HOST}:${MESH_PORT}`,
   seeds: SEEDS.split(","),
+  cluster: "api",
   secret: MESH_SECRET,
 });
 

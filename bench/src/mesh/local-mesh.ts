@@ -12,7 +12,14 @@ export function joined(seeds: readonly Mesh[]): Promise<Mesh> {
 export function joinedAt(addresses: readonly string[]): Promise<Mesh> {
   // With hundreds of seeds, this one thread makes both sides of every handshake, which can take longer than the
   // default.
-  return Mesh.join({ name: "member", listen: "127.0.0.1:0", seeds: addresses, logger, timeoutMs: 300_000 });
+  return Mesh.join({
+    name: "member",
+    cluster: "bench",
+    listen: "127.0.0.1:0",
+    seeds: addresses,
+    logger,
+    timeoutMs: 300_000,
+  });
 }
 
 export async function meshOf(size: number): Promise<Mesh[]> {

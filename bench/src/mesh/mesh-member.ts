@@ -34,7 +34,7 @@ const commands: Commands = {
   async join(seeds) {
     const delays = monitorEventLoopDelay({ resolution: 1 });
     delays.enable();
-    mesh = await Mesh.join({ name: `${process.pid}`, listen: "127.0.0.1:0", seeds });
+    mesh = await Mesh.join({ name: `${process.pid}`, cluster: "bench", listen: "127.0.0.1:0", seeds });
     // Include the change events that follow the join.
     await setTimeout(1000);
     delays.disable();

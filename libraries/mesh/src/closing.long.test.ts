@@ -21,14 +21,26 @@ test("close waits for a member that keeps fetching a burst, however many interva
   assert.deepEqual([inbox, logger.all], [["late"], []]);
 });
 
-test("close gives up on members that have fallen silent, before the failure detector does", async (t) => {
+test("close waits for a busy subscriber whose connections are open, even if it counts as failed", async (t) => {
+  const [logger, inbox] = [new Warnings(), [] as unknown[]];
+  const publisher = await member(t, "publisher", { pruneAfterMs: 600_000, logger });
+  const subscriber = await member(t, "subscriber", { pruneAfterMs: 600_000, seeds: [publisher.address] });
+  subscriber.subscribe("news", (message) => inbox.push(message));
+  await until(() => publisher.members.length === 2);
+  let isBusy = true;
+  publisher.on("leave", () => (isBusy = false));
+  dropMessages(t, () => isBusy);
+  publisher.publish("news", "late");
+  await publisher.close();
+  assert.deepEqual([inbox, logger.all], [["late"], []]);
+});
+
+test("close warns if the member that should take its messages over has crashed", async (t) => {
   const logger = new Warnings();
-  const a = await member(t, "a", { pruneAfterMs: 600_000, logger });
-  const b = await member(t, "b", { pruneAfterMs: 600_000, seeds: [a.address] });
+  const a = await member(t, "a", { logger });
+  const b = await member(t, "b", { seeds: [a.address] });
   await until(() => a.members.length === 2);
-  // Only the failure detector of a is told nothing, so that it never ends the wait.
-  t.mock.method(a["member"].node["membership"], "onTimer", () => {});
-  dropMessages(t, (_, from) => from === b.address);
+  await b["member"].stop();
   a.publish("news", "unconfirmed");
   await a.close();
   assert.match(await logger.of("lastCopy"), /no other member has confirmed/);

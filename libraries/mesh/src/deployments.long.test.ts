@@ -28,7 +28,13 @@ function startWorkers(t: TestContext, options: MeshOptions): (pattern: RegExp) =
 test("workers of node:cluster with port 0 get an address each, and form one mesh", async (t) => {
   const pruneAfterMs = 60_000;
   const seed = await member(t, "seed", { pruneAfterMs });
-  const lines = startWorkers(t, { name: "worker", listen: "127.0.0.1:0", seeds: [seed.address], pruneAfterMs });
+  const lines = startWorkers(t, {
+    name: "worker",
+    cluster: "test",
+    listen: "127.0.0.1:0",
+    seeds: [seed.address],
+    pruneAfterMs,
+  });
   await until("each has counted all", () => new Set(lines(/counted all/)).size === 3, DEADLINE_MS);
 });
 

@@ -2,7 +2,7 @@ import { type CallOutcome, QuorateError, type QuorateErrorCode } from "@quorate/
 
 /** Why a call of the mesh has failed. It says more than the error's `code`, which is given in parentheses. */
 export type MeshReason =
-  /** A seed has another secret. Or neither has one, and the seed belongs to another application (`refused`). */
+  /** A seed has another `secret`, or another name as its `cluster` (`refused`). */
   | "wrongSecret"
   /** This member reaches a seed, but the seed cannot connect to this member's address (`address`). */
   | "unreachable"

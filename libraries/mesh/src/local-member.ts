@@ -5,7 +5,7 @@
 
 import { isIPv6 } from "node:net";
 
-import { atMost, QuorateError, waitFor } from "@quorate/calls";
+import { QuorateError, waitFor } from "@quorate/calls";
 import { Driver } from "@quorate/host/driver";
 import { publicError } from "@quorate/host/public-error";
 import { decode, MalformedInput, messageOf } from "@quorate/kernel";
@@ -40,8 +40,6 @@ const BUFFER_BYTES = 2 << 20;
 const RESOLVE_INTERVALS = 5;
 /** The group id of the mesh's records. The mesh is the only process in its log. */
 const GROUP = 1;
-/** How often a closing member checks that it still hears from those who take its data over. */
-const CHECK_MS = 500;
 
 export class LocalMember {
   readonly node: MeshNode;
@@ -51,8 +49,6 @@ export class LocalMember {
   seedFaults: ReadonlyMap<string, string> = new Map();
   /** Whether this member has found data on its disk. */
   hasRecovered = false;
-  /** How many messages have come from the members that are taking over this one's data. */
-  private recipientMessages = 0;
   private readonly intervalMs: number;
   private readonly isolation = new IsolationCheck();
   private resolving: NodeJS.Timeout | undefined;
@@ -96,14 +92,11 @@ export class LocalMember {
    */
   async start(): Promise<void> {
     const { settings, events } = this;
-    const [keys, turn] = [await keysOf(settings.secrets), new Turn()];
+    const [keys, turn] = [await keysOf(settings.secrets, settings.clusters), new Turn()];
     const log = settings.dataDir === undefined ? undefined : await this.recover(settings.dataDir);
     this.hasRecovered = !this.node.replica.isBlank;
     const transport = new Transport(keys, turn, {
-      onMessage: (from, message) => {
-        if (this.closed !== undefined && this.node.handover.waitsFor(from)) this.recipientMessages++;
-        this.driver?.receive(from, message);
-      },
+      onMessage: (from, message) => this.driver?.receive(from, message),
       onUnreachable: (address) => this.driver?.unreachable(address),
       onMoved: (address) => {
         this.driver!.self = address;
@@ -163,23 +156,6 @@ export class LocalMember {
       driver.request({ type: "abandon", request }, ignore);
       throw error;
     }
-  }
-
-  /**
-   * Waits for the end of a handover, for at most `limitMs`, and returns whether it has ended. It gives up earlier if
-   * the members that should take the data over are silent for `silenceMs`.
-   */
-  async awaitHandover(response: Promise<MeshResponse>, limitMs: number, silenceMs: number): Promise<boolean> {
-    const deadlineMs = performance.now() + limitMs;
-    // Count the checks instead of the time, so that a blocked event loop is not taken for the others' silence.
-    let silentChecks = 0;
-    do {
-      const [before, leftMs] = [this.recipientMessages, Math.max(0, deadlineMs - performance.now())];
-      if (await atMost(Math.min(CHECK_MS, leftMs), response)) return true;
-      if (leftMs <= CHECK_MS) return false;
-      silentChecks = this.recipientMessages === before ? silentChecks + 1 : 0;
-    } while (silentChecks * CHECK_MS < silenceMs);
-    return false;
   }
 
   stop(): Promise<void> {

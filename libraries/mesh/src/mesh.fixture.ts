@@ -36,6 +36,7 @@ export async function member<Messages = Record<string, unknown>>(
 ): Promise<Mesh<Messages>> {
   const mesh = await Mesh.join<Messages>({
     name,
+    cluster: options.secret === undefined ? "test" : undefined,
     listen: "127.0.0.1:0",
     pruneAfterMs: 5000,
     logger: new Warnings(),

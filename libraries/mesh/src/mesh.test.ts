@@ -250,6 +250,26 @@ test("a wrong or missing secret is an error", async (t) => {
   assert.equal(a.members.length, 1);
 });
 
+test("a member with seeds needs a secret or a cluster's name, because applications share the default port", async (t) => {
+  const joining = Mesh.join({ name: "a", listen: "127.0.0.1:0", seeds: [(await member(t, "other")).address] });
+  t.after(async () => (await joining.catch(() => {}))?.close());
+  await assert.rejects(joining, { name: "TypeError", message: /needs a secret, or .*cluster: "/ });
+});
+
+test("members share a mesh only if they have the same name for it, with or without a secret", async (t) => {
+  for (const secret of [undefined, "a secret of the mesh"]) {
+    const seeds = [(await member(t, "a", { secret, cluster: "shop" })).address];
+    for (const cluster of ["blog", ["", "blog"]])
+      await assert.rejects(member(t, "b", { secret, cluster, seeds }), { reason: "wrongSecret", message: /cluster/ });
+    const renamed = await member(t, "c", { secret, cluster: ["shop", "store"], seeds });
+    await until(() => renamed.members.length === 2);
+  }
+  const seeds = [(await member(t, "alone", { cluster: undefined })).address];
+  await assert.rejects(member(t, "b", { cluster: ["", "blog"], seeds }), { reason: "wrongSecret" });
+  for (const cluster of ["", [], [""], ["shop", 1 as never]])
+    await assert.rejects(member(t, "b", { cluster }), /cluster must be a name/);
+});
+
 test("a member that listens on both IP versions names an IPv4 peer by its IPv4 address", async (t) => {
   const logger = new Warnings();
   const a = await member(t, "a", {

@@ -94,10 +94,10 @@ const JOIN_MS = 30_000;
 const REPLICATE_MS = 10_000;
 /** How long `close` may take by default. The published messages are kept no longer than that either. */
 const CLOSE_MS = 60_000;
-/** By default, a closing member gives up if those who should take its data over are silent for this long. */
-const SILENCE_MS = 4000;
 /** A closing member keeps this much of its time, but at most a fifth, for saying goodbye. */
 const GOODBYE_MS = 1000;
+/** How long the goodbye may take after a handover that has left time for it. */
+const LONG_GOODBYE_MS = 4000;
 
 /**
  * Replicated data without a leader or a server, in the processes of an application. Reads and writes are local and
@@ -163,8 +163,8 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
    *   has not arrived within `timeoutMs` (by default 30 s), or `cancelled`. The port and the directory are then free
    *   again.
    * @example
-   * const first = await Mesh.join({ name: "a", listen: "127.0.0.1:0" });
-   * const second = await Mesh.join({ name: "b", listen: "127.0.0.1:0", seeds: [first.address] });
+   * const first = await Mesh.join({ name: "a", cluster: "shop", listen: "127.0.0.1:0" });
+   * const second = await Mesh.join({ name: "b", cluster: "shop", listen: "127.0.0.1:0", seeds: [first.address] });
    */
   static async join<Messages = Record<string, unknown>>(options: MeshOptions): Promise<Mesh<Messages>> {
     const mesh = new Mesh<Messages>(meshSettings(options));
@@ -376,17 +376,16 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
   /**
    * Waits until a member that stays has all of this member's data and messages. It then ends this member's presence,
    * leaves the mesh, and releases the port and the directory. Later writes throw, but the local data can still be read.
-   * @param options - Without `timeoutMs`, it waits for up to a minute, but gives up if the members that should take the
-   *   data over are silent for 4 s. If none has taken it over, a warning with the reason `lastCopy` is logged, and the
-   *   members that lack messages emit `missed`. If no time is left to say goodbye, the others notice the member's
-   *   absence as they do after a crash.
+   * @param options - If no member has taken the data over within `timeoutMs`, by default a minute, or if all others
+   *   have failed, a warning with the reason `lastCopy` is logged, and the members that lack messages emit `missed`. If
+   *   no time is left to say goodbye, the others notice the member's absence as they do after a crash.
    * @throws QuorateError `storage` if the data directory cannot be closed. An unreachable member is no error.
    * @example
    * process.on("SIGTERM", () => mesh.close());
    */
   async close(options: CloseOptions = {}): Promise<void> {
     const timeoutMs = closeTimeout(options, CLOSE_MS);
-    await (this.closing ??= this.handOver(timeoutMs, options.timeoutMs ?? SILENCE_MS));
+    await (this.closing ??= this.handOver(timeoutMs));
   }
 
   /** Calls {@link close} at the end of an `await using` block. */
@@ -431,7 +430,7 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
     this.warn({ reason: "unreachable", message });
   }
 
-  private async handOver(timeoutMs: number, silenceMs: number): Promise<void> {
+  private async handOver(timeoutMs: number): Promise<void> {
     const { member } = this;
     const deadlineMs = performance.now() + timeoutMs;
     member.closed ??= new MeshError("closed", "this member has left the mesh");
@@ -439,12 +438,10 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
     const response = member.request({ type: "handOver" });
     // Keep some of the time for saying goodbye, which spares the others a wait for their failure detectors.
     const waitMs = timeoutMs - Math.min(GOODBYE_MS, timeoutMs / 5);
-    const [hasEnded] = await Promise.all([
-      member.awaitHandover(response, waitMs, silenceMs),
-      atMost(waitMs, Promise.all(this.requests)),
-    ]);
-    const outcome = hasEnded ? (await response).type : "timeout";
-    if (outcome === "timeout" && hadOthers) {
+    const [hasEnded] = await Promise.all([atMost(waitMs, response), atMost(waitMs, Promise.all(this.requests))]);
+    const result = hasEnded ? await response : undefined;
+    const outcome = result?.type;
+    if (hadOthers && (result === undefined || (result.type === "last" && result.hasLostRecipient))) {
       const message =
         "no other member has confirmed in time that it has this member's data and messages, so some may be lost";
       this.warn({ reason: "lastCopy", message });
@@ -453,7 +450,7 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
       this.warn({ reason: "lastCopy", message });
     }
     const leftMs = Math.max(0, deadlineMs - performance.now());
-    await atMost(Math.min(leftMs, hasEnded ? silenceMs : GOODBYE_MS), member.request({ type: "leave" }));
+    await atMost(Math.min(leftMs, hasEnded ? LONG_GOODBYE_MS : GOODBYE_MS), member.request({ type: "leave" }));
     await member.stop().catch((error: unknown) => Promise.reject(publicError(error)));
   }
 

@@ -25,12 +25,19 @@ export interface MeshOptions extends CallOptions {
   readonly seeds?: readonly string[] | undefined;
   /**
    * A secret of at least 16 characters that all members share. Without it, the mesh is restricted to this machine,
-   * and to programs whose main scripts are in the same package directory.
+   * and needs a `cluster`.
    *
    * To rotate the secret, pass a list. A member connects to others with the first secret, and accepts all of them. So
    * deploy `[old, next]`, then `[next, old]`, and then `next` alone.
    */
   readonly secret?: string | readonly string[] | undefined;
+  /**
+   * The name of the mesh, such as that of your application. Members with different names refuse each other. A member
+   * that has neither a name nor a `secret` stays alone, and cannot have seeds.
+   *
+   * To change the name in rolling updates, pass a list, as for `secret`. In that list, `""` stands for no name.
+   */
+  readonly cluster?: string | readonly string[] | undefined;
   /**
    * The address at which other members reach this one, as `host` or `host:port`. It defaults to `listen`. If
    * that has a wildcard, the member learns its address from how it reaches its seeds, or takes 127.0.0.1 if all seeds
@@ -81,6 +88,8 @@ export interface MeshSettings {
   readonly seeds: readonly string[];
   /** The accepted secrets, of which the first is used to connect. The list is empty if the mesh has no secret. */
   readonly secrets: readonly string[];
+  /** The accepted names of the mesh, of which the first is used to connect. The list is empty if it has no name. */
+  readonly clusters: readonly string[];
   readonly dataDir: string | undefined;
   readonly pruneAfterMs: number;
   readonly burstBytes: number;
@@ -97,6 +106,7 @@ const OPTIONS: OptionNames<MeshOptions> = {
   listen: true,
   seeds: true,
   secret: true,
+  cluster: true,
   advertise: true,
   dataDir: true,
   pruneAfterMs: true,
@@ -115,6 +125,7 @@ export function meshSettings(options: MeshOptions): MeshSettings {
   const {
     name,
     secret,
+    cluster,
     dataDir,
     pruneAfterMs = 86_400_000,
     burstBytes = 96 << 20,
@@ -127,6 +138,11 @@ export function meshSettings(options: MeshOptions): MeshSettings {
   check(
     secret === undefined || (secrets.length > 0 && secrets.every((each) => isText(each) && each.length >= 16)),
     "secret must be a string of at least 16 characters, or a non-empty list of them",
+  );
+  const clusters = cluster === undefined ? [] : [cluster].flat();
+  check(
+    cluster === undefined || (clusters.some(isText) && clusters.every((each) => typeof each === "string")),
+    "cluster must be a name that is not empty, or a list with such a name",
   );
   check(dataDir === undefined || isText(dataDir), "dataDir must be a path");
   checkWholeNumber("pruneAfterMs", pruneAfterMs, 2000);
@@ -144,6 +160,10 @@ export function meshSettings(options: MeshOptions): MeshSettings {
       `${each} is not a loopback address: a mesh across machines needs a secret`,
     );
   }
+  check(
+    seeds.length === 0 || secret !== undefined || cluster !== undefined,
+    'a mesh with seeds needs a secret, or a name such as cluster: "my-app", so that it cannot merge with another application on this machine: give all members the same one',
+  );
   return {
     name,
     tags: checkTags(name, options.tags ?? {}),
@@ -151,6 +171,7 @@ export function meshSettings(options: MeshOptions): MeshSettings {
     advertise,
     seeds: seeds.map(formatAddress),
     secrets,
+    clusters,
     dataDir,
     pruneAfterMs,
     burstBytes,

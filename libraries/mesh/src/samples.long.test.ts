@@ -24,8 +24,7 @@ test("members derive the same keys, metadata and owners as in the stored sample"
     address,
     tags: {},
   }));
-  // The first key of a member without a secret depends on its application.
-  const keys = [(await keysOf([])).accepted[1]!, ...(await keysOf(["a secret of the sample"])).accepted];
+  const keys = [...(await keysOf([], [""])), ...(await keysOf(["a secret of the sample"], []))];
   const derived = {
     keys: keys.map(({ identity, psk }) => `${identity} ${psk.toString("hex")}`),
     metadata: Buffer.from(metaOf("café", { role: "worker" })).toString("hex"),

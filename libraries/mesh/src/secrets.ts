@@ -1,8 +1,6 @@
 /** Turns the mesh's secrets into pre-shared keys for TLS. */
 
-import { createHash, scrypt } from "node:crypto";
-
-import { applicationId } from "./application.ts";
+import { createHash, randomUUID, scrypt } from "node:crypto";
 
 export interface Key {
   /**
@@ -13,29 +11,20 @@ export interface Key {
   readonly psk: Buffer;
 }
 
-/** The keys of a member, of which the first is the one with which it connects to others. */
-export interface Keys {
-  readonly accepted: readonly Key[];
-  /** Set if the member has no secret. It then accepts only the members of this application. */
-  readonly application: string | undefined;
-}
-
 /**
- * Derives a key from each secret. A mesh without a secret is confined to one machine, and has a fixed key, whose
- * identity names the application. Members of the last release present that key under its plain identity, and accept it
- * under any.
+ * Returns a key for each pair of a secret and a cluster's name. A member connects to others with the first. A mesh
+ * without a secret is confined to one machine and has a fixed key, so only the name in its identity keeps it apart from
+ * other applications. A member that has neither gets a name that nobody else has.
  */
-export async function keysOf(secrets: readonly string[]): Promise<Keys> {
-  if (secrets.length > 0) {
-    const psks = await Promise.all(secrets.map(derive));
-    return { accepted: psks.map((psk) => keyOf(psk, "")), application: undefined };
-  }
-  const [psk, application] = [Buffer.alloc(32), applicationId()];
-  return { accepted: [keyOf(psk, application), keyOf(psk, "")], application };
+export async function keysOf(secrets: readonly string[], clusters: readonly string[]): Promise<readonly Key[]> {
+  const hasSecret = secrets.length > 0;
+  const psks = hasSecret ? await Promise.all(secrets.map(derive)) : [Buffer.alloc(32)];
+  const names = clusters.length > 0 ? clusters : [hasSecret ? "" : randomUUID()];
+  return psks.flatMap((psk) => names.map((name) => keyOf(psk, name)));
 }
 
-function keyOf(psk: Buffer, application: string): Key {
-  const hash = createHash("sha256").update("quorate mesh identity").update(psk).update(application).digest("hex");
+function keyOf(psk: Buffer, cluster: string): Key {
+  const hash = createHash("sha256").update("quorate mesh identity").update(psk).update(cluster).digest("hex");
   return { identity: hash.slice(0, 16), psk };
 }
 

@@ -10,7 +10,7 @@ import { Transport } from "./transport.ts";
 
 test("a message that waits for a busy link leaves when the link is free, although nothing follows it", async (t) => {
   let received = 0;
-  const transport = new Transport(await keysOf([]), new Turn(), {
+  const transport = new Transport(await keysOf([], ["test"]), new Turn(), {
     onMessage: () => void received++,
     onUnreachable() {},
     onRefused() {},

@@ -40,7 +40,7 @@ import {
 
 import type { Warning } from "./errors.ts";
 import { listedHost, primaryHost, provisionalHost } from "./own-address.ts";
-import type { Key, Keys } from "./secrets.ts";
+import type { Key } from "./secrets.ts";
 
 export interface TransportEvents {
   /**
@@ -121,7 +121,6 @@ export class Transport {
   private readonly receipts = new Map<NodeId, string>();
   /** The key with which this member connects to others. */
   private readonly key: Key;
-  private readonly application: string | undefined;
   private readonly turn: Turn;
   private readonly events: TransportEvents;
   private readonly port: Port;
@@ -131,13 +130,12 @@ export class Transport {
   private readonly urgentLinks = new Map<NodeId, Link>();
   private readonly warnings: PeerWarnings;
 
-  constructor({ accepted, application }: Keys, turn: Turn, events: TransportEvents) {
+  constructor(accepted: readonly Key[], turn: Turn, events: TransportEvents) {
     // Bun 1.5 and Deno 2.9 ignore `pskCallback`, so every member would stay alone.
     if ("bun" in process.versions || "deno" in process.versions) {
       throw new TypeError("quorate/mesh needs Node: Bun and Deno have no TLS with pre-shared keys");
     }
     this.key = accepted[0]!;
-    this.application = application;
     this.turn = turn;
     this.events = events;
     this.warnings = new PeerWarnings((address, reason) => this.warn(address, reason));
@@ -336,11 +334,7 @@ export class Transport {
         reason: "unreachable",
         message: `a connection from ${address} failed: ${reason}`,
       });
-    const message =
-      this.application === undefined
-        ? `${address} has a different secret: each member must accept the first secret of every other`
-        : `${address} has a secret, or belongs to another application than this member (${this.application}). ` +
-          "If the two should share a mesh, give them the same secret. Otherwise give each application its own ports";
+    const message = `${address} has a different secret or cluster: each member must accept the first secret and the first cluster name of every other. If it belongs to another application, give each one its own ports`;
     this.events.onWarning({ reason: "wrongSecret", address, message });
   }
 }

@@ -40,6 +40,8 @@ export class Handover {
   private readonly refused: Set<NodeId> = new Set();
   /** The addresses to which a connection has failed since the handover began. */
   private readonly unreachable: Set<NodeId> = new Set();
+  /** Whether a recipient has failed instead of answering. */
+  private hasLostRecipient = false;
   /** Whether further recipients are asked at the end of this event-loop turn. */
   private isDue = false;
   /** What each leaving member has asked this one to take over. */
@@ -64,19 +66,16 @@ export class Handover {
     this.refused.add(recipient);
   }
 
-  /** Whether this member is leaving, and waits for the confirmation of the one at this address. */
-  waitsFor(address: NodeId): boolean {
-    return this.waiting.has(address);
-  }
-
   onUnreachable(address: NodeId): void {
     if (this.isLeaving) this.unreachable.add(address);
   }
 
-  /** Forgets a member that has gone before this one could confirm. */
+  /**
+   * Forgets a member that has gone before this one could confirm. As a recipient, it is awaited until its connection
+   * fails too, because the failure detector also gives up on a process that is only busy with what it was sent.
+   */
   onLeave(address: NodeId): void {
     this.incoming.delete(address);
-    this.waiting.delete(address);
   }
 
   /** Asks again, because a request or its answer may have been lost. Call it once per interval. */
@@ -101,7 +100,11 @@ export class Handover {
     const isFit = (address: NodeId): boolean =>
       !this.refused.has(address) && (membership.hasAddress(address) || !this.unreachable.has(address));
     const { waiting } = this;
-    for (const recipient of waiting) if (!isFit(recipient)) waiting.delete(recipient);
+    for (const recipient of waiting) {
+      if (isFit(recipient)) continue;
+      waiting.delete(recipient);
+      this.hasLostRecipient ||= membership.hasFailed(recipient);
+    }
     if (!this.isDue && waiting.size > 0) return;
     this.isDue = false;
     const published = messaging.countOf(actor);
@@ -111,7 +114,7 @@ export class Handover {
     const others = [...membership.others(ctx), ...membership.seeds];
     const recipients = new Set([...membership.sample(ctx, RECIPIENTS, isNew), ...others.filter(isNew)]);
     for (const recipient of [...recipients].slice(0, RECIPIENTS)) waiting.add(recipient);
-    if (waiting.size === 0) return this.end(ctx, { type: "last" });
+    if (waiting.size === 0) return this.end(ctx, { type: "last", hasLostRecipient: this.hasLostRecipient });
     for (const recipient of waiting)
       ctx.sendEagerly(recipient, { type: "handoverRequest", recipient, held: replica.header, actor, published });
   }

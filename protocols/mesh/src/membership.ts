@@ -170,6 +170,11 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
     this.request(ctx, SET_TAGS, { type: "setMeta", meta: metaOf(this.config.name, tags) });
   }
 
+  /** Whether the member at this address was declared dead, as opposed to having left. */
+  hasFailed(address: NodeId): boolean {
+    return this.failed.has(address);
+  }
+
   leave(ctx: Ctx): void {
     this.request(ctx, LEAVE, { type: "leave" });
   }

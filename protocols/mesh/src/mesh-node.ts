@@ -80,7 +80,7 @@ export class MeshNode implements Process<MeshVocabulary> {
   private readonly journal: Journal;
   private readonly expiry: Expiry;
   readonly joining: Joining;
-  readonly handover: Handover;
+  private readonly handover: Handover;
   /** The actor name under which this node wrote before its restart, as recovered from the disk. */
   private previous: Actor | undefined = undefined;
   /** The time of day minus the driver's clock. */

@@ -285,7 +285,7 @@ export type MeshResponse =
   /** The join is complete. The member keeps trying the seeds that have failed. */
   | { readonly type: "joined"; readonly found: Found; readonly failures: readonly SeedFailure[] }
   /** No member has taken the data over, because all others are leaving too or cannot be reached, or there are none. */
-  | { readonly type: "last" }
+  | { readonly type: "last"; readonly hasLostRecipient: boolean }
   | { readonly type: "timeout"; readonly replicas: number }
   /** The other members pruned this one as absent while the request waited, so its writes may be lost. */
   | { readonly type: "pruned" }

@@ -197,8 +197,8 @@ test("the adapter carries buffers, acknowledgements and requests between instanc
     import { io } from "socket.io-client";
     import { createAdapter } from "quorate/socket.io";
 
-    const first = await Mesh.join({ name: "a", listen: "127.0.0.1:0" });
-    const second = await Mesh.join({ name: "b", listen: "127.0.0.1:0", seeds: [first.address] });
+    const first = await Mesh.join({ name: "a", cluster: "test", listen: "127.0.0.1:0" });
+    const second = await Mesh.join({ name: "b", cluster: "test", listen: "127.0.0.1:0", seeds: [first.address] });
     const http = createServer().listen(0, "127.0.0.1");
     const near = new Server(http, { adapter: createAdapter(first) });
     const far = new Server({ adapter: createAdapter(second) });
@@ -220,7 +220,7 @@ test("the adapter works in a bundle that has no node_modules beside it", async (
   const contents = `import { Mesh } from "quorate/mesh";
     import { createAdapter } from "quorate/socket.io";
     import { Server } from "socket.io";
-    Mesh.join({ name: "a", listen: "127.0.0.1:0" }).then(async (mesh) => {
+    Mesh.join({ name: "a", cluster: "test", listen: "127.0.0.1:0" }).then(async (mesh) => {
       console.log(await new Server({ adapter: createAdapter(mesh) }).fetchSockets());
       process.exit();
     });`;

@@ -107,8 +107,8 @@ test("Socket.IO's calls reach a client of another instance, also from a worker t
     import { createAdapter } from "quorate/socket.io";
     import { Server } from "socket.io";
     import { io as connect } from "socket.io-client";
-    const first = await Mesh.join({ name: "first", listen: "127.0.0.1:0" });
-    const join = (name) => Mesh.join({ name, listen: "127.0.0.1:0", seeds: [first.address] });
+    const first = await Mesh.join({ name: "first", cluster: "test", listen: "127.0.0.1:0" });
+    const join = (name) => Mesh.join({ name, cluster: "test", listen: "127.0.0.1:0", seeds: [first.address] });
     const other = new Server(createServer().listen(3000, "${host}"), { adapter: createAdapter(first) });
     other.on("load", (answer) => answer(0.5));
     const client = connect("http://${host}:3000", { transports: ["websocket"] });

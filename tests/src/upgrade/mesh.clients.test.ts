@@ -83,12 +83,17 @@ test("members of the last release and current ones share data and messages", asy
   });
 });
 
-test("members of the last release and current ones share a mesh without a secret", async (t) => {
+test("a mesh without a secret is upgraded one by one, and then refuses members without its name", async (t) => {
   const first = await join(t, LAST_RELEASE, { secret: undefined });
   write(first, "first");
-  const second = await join(t, CURRENT, { secret: undefined, seeds: [first.address] });
+  const second = await join(t, CURRENT, { secret: undefined, cluster: ["shop", ""], seeds: [first.address] });
   write(second, "second");
   const third = await join(t, LAST_RELEASE, { secret: undefined, seeds: [second.address] });
   for (const mesh of [first, second, third])
     await until("the member has all data", () => check(mesh, ["first", "second"]));
+  for (const mesh of [first, third]) await mesh.close();
+
+  const named = await join(t, CURRENT, { secret: undefined, cluster: "shop", seeds: [second.address] });
+  check(named, ["first", "second"]);
+  await assert.rejects(join(t, LAST_RELEASE, { secret: undefined, seeds: [named.address] }), /secret/);
 });
