@@ -179,15 +179,66 @@ test("by default a lease expires, whether its SQL says now() or CURRENT_TIMESTAM
     ]);
   }, "CREATE TABLE leases (until timestamptz); CREATE VIEW expired AS SELECT FROM leases WHERE until < CURRENT_TIMESTAMP"));
 
+const LEASES = `CREATE TABLE leases (until timestamptz CHECK (until < CURRENT_TIMESTAMP + '1 hour'), seen timestamptz);
+  CREATE FUNCTION in_plpgsql() RETURNS bigint LANGUAGE plpgsql AS $$
+    BEGIN RETURN (SELECT count(*) FROM leases WHERE until > CURRENT_TIMESTAMP); END $$;
+  CREATE FUNCTION in_sql() RETURNS bigint LANGUAGE sql AS 'SELECT count(*) FROM leases WHERE until > LOCALTIMESTAMP';
+  CREATE FUNCTION in_argument(at timestamptz = CURRENT_TIMESTAMP) RETURNS bigint
+    RETURN (SELECT count(*) FROM leases WHERE until > at);
+  CREATE VIEW live WITH (security_barrier) AS SELECT FROM leases WHERE until > CURRENT_TIMESTAMP(0);
+  CREATE FUNCTION stamp() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.seen = CURRENT_TIMESTAMP; RETURN NEW; END $$;
+  CREATE TRIGGER stamp BEFORE UPDATE ON leases FOR EACH ROW WHEN (OLD.until < CURRENT_TIMESTAMP) EXECUTE FUNCTION stamp();
+  CREATE DOMAIN recent timestamptz DEFAULT CURRENT_TIMESTAMP CHECK (VALUE BETWEEN CURRENT_DATE - 1 AND CURRENT_DATE + 1);
+  CREATE TABLE visits (at recent, expired bool);
+  CREATE RULE visit AS ON UPDATE TO leases DO ALSO INSERT INTO visits (expired) VALUES (OLD.until < CURRENT_TIMESTAMP);
+  ALTER TABLE leases ENABLE ROW LEVEL SECURITY;
+  CREATE POLICY live ON leases USING (until > CURRENT_TIMESTAMP);
+  GRANT SELECT ON leases TO pg_monitor`;
+
+for (const [source, setup] of [
+  ["a setup text", LEASES],
+  ["a setup function", (own) => real(LEASES, own)],
+  ["a host", ""],
+]) {
+  test(`CURRENT_TIMESTAMP is virtual in the functions, views and other objects of ${source}`, () =>
+    run(async ({ postgres }) => {
+      const [client, reader] = [await connect(), await connect({ options: "-c role=pg_monitor" })];
+      if (setup === "") await client.query(LEASES);
+      await client.query("INSERT INTO leases VALUES (now() + '30 s')");
+      const counts = `SELECT in_plpgsql(), in_sql(), in_argument(), (SELECT count(*) FROM live)`;
+      const live = async () => [
+        ...Object.values((await client.query(counts)).rows[0]).map(Number),
+        (await reader.query("TABLE leases")).rowCount,
+      ];
+      assert.deepEqual(await live(), [1, 1, 1, 1, 1]);
+      await sleep(60_000);
+      assert.deepEqual(await live(), [0, 0, 0, 0, 0]);
+      await client.query("UPDATE leases SET seen = NULL");
+      assert.deepEqual(await postgres.query("SELECT expired, seen = at AS same FROM leases, visits"), [
+        { expired: true, same: true },
+      ]);
+      assert.deepEqual(await postgres.query("SELECT reloptions FROM pg_class WHERE relname = 'live'"), [
+        { reloptions: ["security_barrier=true"] },
+      ]);
+    }, setup));
+}
+
+test("an object that cannot be made to follow the clock is refused by name", async () => {
+  const setup = (own) => real("CREATE MATERIALIZED VIEW due AS SELECT CURRENT_DATE AS day", own);
+  await assert.rejects(
+    run(() => {}, setup),
+    { code: "refused", message: /materialized view public\.due.*now\(\).*clock: "real"/ },
+  );
+});
+
 test("what the guide lists keeps the real time, and so does every other database", async () => {
   const isReal = (date) => Math.abs(date - Date.now()) < 3_600_000;
   let [inside, outside] = [];
   const setup = async () => ([outside] = await real("SELECT now(), clock_timestamp()"));
   await run(async ({ postgres }) => {
-    await postgres.query("CREATE FUNCTION inner_time() RETURNS timestamptz LANGUAGE sql AS 'SELECT CURRENT_TIMESTAMP'");
-    [inside] = await postgres.query("SELECT inner_time(), 'now'::timestamptz");
+    [inside] = await postgres.query("SELECT 'now'::timestamptz");
   }, setup);
-  assert.deepEqual([...Object.values(inside), ...Object.values(outside)].map(isReal), [true, true, true, true]);
+  assert.deepEqual([...Object.values(inside), ...Object.values(outside)].map(isReal), [true, true, true]);
 });
 
 test("a missing right or a wrong value gets a clear error", async (t) => {

@@ -14,6 +14,7 @@ import type { PostgresOptions } from "../interfaces.ts";
 import { Backend } from "./backend.ts";
 import { DatabaseClock } from "./clock.ts";
 import { CHANGED, Snapshot } from "./snapshot.ts";
+import { replaceKeywordsInSchema } from "./schema-keywords.ts";
 import { withVirtualTime } from "./time-keywords.ts";
 import { settingFlag } from "./wire.ts";
 
@@ -153,6 +154,7 @@ export class Database {
     await this.inTemplate(async (client) => {
       if (typeof setup === "string")
         await client.query(`${this.clock ? withVirtualTime(setup) : setup}\n; COMMIT; RESET ROLE; RESET ALL`);
+      else if (this.clock) await replaceKeywordsInSchema(client);
       this.snapshot = await Snapshot.take(client);
       const { rows } = await client.query<{ setting: string }>(SETTINGS);
       this.settings = rows.map(({ setting }) => settingFlag(setting)).join(" ");

@@ -25,3 +25,23 @@ test("strings, comments and names that look like a keyword stay as they are", ()
     assert.equal(withVirtualTime(`SELECT ${text}, current_time`), `SELECT ${text}, "current_time"()`);
   }
 });
+
+test("an alias without AS stays as it is, but an expression after DISTINCT ON does not", () => {
+  for (const operand of ["1", "'a'", '"b"', "count(*)", "c[1]"]) {
+    const sql = `SELECT ${operand} current_date`;
+    assert.equal(withVirtualTime(sql), sql);
+  }
+  assert.equal(withVirtualTime("SELECT DISTINCT ON (a1) current_date"), 'SELECT DISTINCT ON (a1) "current_date"()');
+});
+
+test("the bodies of functions, DO blocks and EXECUTE are SQL too, unless they are in another language", () => {
+  for (const text of [
+    "CREATE FUNCTION f() RETURNS date AS $f$ SELECT 'current_date', % $f$ LANGUAGE sql",
+    "CREATE FUNCTION f() RETURNS date AS 'SELECT ''current_date'', %' LANGUAGE sql",
+    "DO $$ BEGIN EXECUTE 'SELECT %'; EXECUTE format($q$ SELECT % $q$); END $$",
+  ]) {
+    assert.equal(withVirtualTime(text.replaceAll("%", "current_date")), text.replaceAll("%", '"current_date"()'));
+  }
+  const python = "CREATE FUNCTION f() RETURNS int LANGUAGE plpython3u AS $$ current_date = 1 $$";
+  assert.equal(withVirtualTime(python), python);
+});

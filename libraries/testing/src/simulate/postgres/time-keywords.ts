@@ -17,19 +17,39 @@ export const TIME_KEYWORDS: Readonly<Record<string, string>> = {
 };
 
 const MENTION = /current_(time|date)|localtime/i;
-/**
- * Matches comments, strings, quoted names and words. A word that follows `AS` or a dot is a name even if it is a
- * keyword, so the match includes them. The groups are a dollar quote's tag, a plain word, and the bracket after it.
- */
+/** Matches a comment, a string, a quoted name, a word or a sign. */
 const TOKEN =
-  /--.*|\/\*[^]*?\*\/|e(?:'(?:[^'\\]|\\[^])*')+|'[^']*'|"[^"]*"|(\$\w*\$)[^]*?\1|(?:\bas\s+|\.\s*)(?:current_|local)\w+|([\w\x80-\uffff][\w$\x80-\uffff]*)(\s*\()?/gi;
+  /--.*|\/\*[^]*?\*\/|e(?:'(?:[^'\\]|\\[^])*')+|(?:'[^']*')+|"[^"]*"|(\$\w*\$)[^]*?\1|[\w\x80-\uffff][\w$\x80-\uffff]*|\S/gi;
+const COMMENT = /^(--|\/\*)/;
+/** A string that follows one of these words is code. Between `EXECUTE` and its string, there may be `format(`. */
+const BEFORE_CODE = new Set(["as", "do", "plpgsql", "execute"]);
+const OTHER_LANGUAGE = /\blanguage\s+['"]?pl(?!pgsql)/i;
+/** A word that follows a number, a string, a quoted name or a closing bracket is an alias, even if it is a keyword. */
+const OPERAND = /^(\d|e?'|["$)\]])/;
+/** After these two, an expression can follow a closing bracket. */
+const BRACKET_BEFORE_EXPRESSION = /\b(distinct\s+on|operator)\s*\(/i;
 
-/** Replaces the keywords in SQL, except within strings, such as the body of a function. */
+/** Replaces the keywords in SQL, also in the bodies of functions and `DO` blocks, but in no other strings. */
 export function withVirtualTime(sql: string): string {
   if (!MENTION.test(sql)) return sql;
-  return sql.replaceAll(TOKEN, (token, _tag, word: string = "", bracket: string = "()") =>
-    Object.hasOwn(TIME_KEYWORDS, word.toLowerCase()) ? `"${word.toLowerCase()}"${bracket}` : token,
-  );
+  const [hasCode, isBracketAmbiguous] = [!OTHER_LANGUAGE.test(sql), BRACKET_BEFORE_EXPRESSION.test(sql)];
+  let [previous, mayBeCode] = ["", false];
+  return sql.replaceAll(TOKEN, (token: string, tag: string | undefined, at: number) => {
+    if (COMMENT.test(token)) return token;
+    const [word, before, isCode] = [token.toLowerCase(), previous, hasCode && mayBeCode];
+    previous = word;
+    mayBeCode =
+      BEFORE_CODE.has(word) ||
+      (before === "execute" && word === "format") ||
+      (mayBeCode && before === "format" && word === "(");
+    if (isCode && tag !== undefined) return tag + withVirtualTime(token.slice(tag.length, -tag.length)) + tag;
+    if (isCode && token.startsWith("'"))
+      return `'${withVirtualTime(token.slice(1, -1).replaceAll("''", "'")).replaceAll("'", "''")}'`;
+    if (!Object.hasOwn(TIME_KEYWORDS, word)) return token;
+    const isName = before === "as" || before === "." || (before === ")" ? !isBracketAmbiguous : OPERAND.test(before));
+    if (isName) return token;
+    return /^\s*\(/.test(sql.slice(at + token.length)) ? `"${word}"` : `"${word}"()`;
+  });
 }
 
 /** Applies {@link withVirtualTime} to a client's Query or Parse message, and returns any other as it is. */
