@@ -158,4 +158,6 @@ test("the failure detector gets through while data is stuck on the way", async (
   a.setTags({ state: "alive" });
   await until("the tags arrive", () => b.owner("key", { state: "alive" }) !== undefined);
   assert.ok(received < 8);
+  // The data never arrives, so by default the handover would take its whole minute.
+  await a.close({ timeoutMs: 0 });
 });
