@@ -5,28 +5,22 @@
  * queue once, and then applies the watch's events, so a handover costs no further request. All watches share one
  * stream. If that stream breaks, everything begins again with a new read, which is also correct after a compaction or a
  * restore.
+ *
+ * A client that is far from the front watches only one entry before it. So a handover wakes the next waiter, and the
+ * one after that reads the queue, however many clients wait. Semaphores are the exception, because no single entry
+ * blocks their waiters.
  */
 
 import { detached, hasCode, QuorateError } from "@quorate/calls";
-import {
-  type Binary,
-  binaryOf,
-  bytesOf,
-  type EventMessage,
-  type KeyValueMessage,
-  METHODS,
-  prefixEnd,
-  watchCreateRequest,
-  type WatchRequest,
-  type WatchResponse,
-} from "@quorate/etcd/wire";
-import { holdersIn, type Mode, readLabel } from "@quorate/kernel/lock-queue";
+import { type Binary, METHODS, watchCreateRequest, type WatchRequest, type WatchResponse } from "@quorate/etcd/wire";
 
 import type { Place } from "../queue.ts";
 import type { Endpoints, OpenStream } from "./endpoints.ts";
-import type { KeyRange } from "./messages.ts";
+import { type Entry, QueueCache } from "./queue-cache.ts";
 import { RANGE } from "./range.ts";
-import { PUT } from "./restore-check.ts";
+
+/** A client without a place in a busy queue stops watching it after this many changes. */
+const IDLE_REPORTS = 4;
 
 /** One stream of watches, from its opening until it breaks. */
 interface WatchStream {
@@ -55,6 +49,7 @@ export class QueueWatches {
       this.request(queue);
     }
     queue.add(place);
+    this.adjust(queue);
     if (!this.isRunning) void detached(() => this.run());
   }
 
@@ -114,11 +109,34 @@ export class QueueWatches {
         if (queue.places.size === 0) this.drop(queue);
         else void this.load(queue, watching);
         onWatching();
-      } else queue.apply(events);
+      } else {
+        queue.apply(events);
+        this.adjust(queue);
+      }
     }
     this.watching = undefined;
     stream.cancel();
     if (this.queues.size > 0) stream.leave();
+  }
+
+  /** Watches less or more of a queue, if its places now need that. */
+  private adjust(queue: QueueCache): void {
+    if (this.queues.get(queue.prefix) !== queue) return;
+    if (queue.idleReports > IDLE_REPORTS) return this.drop(queue);
+    if (queue.isUnblocked) return this.replace(queue, undefined);
+    const blocker = queue.findBlocker();
+    if (blocker !== undefined) this.replace(queue, blocker);
+  }
+
+  /** Begins again with a new watch and a new read, of one entry or of the whole queue. */
+  private replace(queue: QueueCache, blocker: Entry | undefined): void {
+    this.drop(queue);
+    if (queue.places.size === 0) return;
+    const next = new QueueCache(queue.prefix, blocker);
+    for (const place of queue.places) next.add(place);
+    queue.places.clear();
+    this.queues.set(next.prefix, next);
+    this.request(next);
   }
 
   /**
@@ -145,6 +163,7 @@ export class QueueWatches {
   private async load(queue: QueueCache, { stream }: WatchStream): Promise<void> {
     try {
       await queue.load(() => this.endpoints.call(RANGE, { ...queue.range, keysOnly: true }, { isBackground: true }));
+      this.adjust(queue);
     } catch (error) {
       this.fail(queue, error);
       if (hasCode(error, "unavailable")) stream.cancel();
@@ -163,83 +182,4 @@ export class QueueWatches {
     for (const place of queue.places) place.lose();
     queue.places.clear();
   }
-}
-
-interface Entry extends Mode {
-  readonly key: Binary;
-  readonly modRevision: number;
-}
-
-/** The entries of one queue at some revision, and this client's places in it. */
-class QueueCache {
-  readonly prefix: Binary;
-  readonly range: KeyRange;
-  readonly places = new Set<Place>();
-  /** The id of the queue's watch on the current stream, once the server has confirmed it. */
-  watchId: number | undefined;
-  /** The entries by key, with the oldest first. */
-  private entries = new Map<Binary, Entry>();
-  /** The entries include all changes up to this revision. */
-  private revision = 0;
-  /** While the queue is being read, the events that have arrived meanwhile. */
-  private early: (readonly EventMessage[])[] | undefined;
-
-  constructor(prefix: Binary) {
-    this.prefix = prefix;
-    this.range = { key: bytesOf(prefix), rangeEnd: bytesOf(prefixEnd(prefix)) };
-  }
-
-  add(place: Place): void {
-    this.places.add(place);
-    if (place.token <= this.revision) this.updatePlaces();
-  }
-
-  /**
-   * Replaces the entries with what `read` returns. The watch must have begun before, so that no later change is missed.
-   */
-  async load(read: () => Promise<{ revision: number; kvs: readonly KeyValueMessage[] }>): Promise<void> {
-    const early: typeof this.early = [];
-    this.early = early;
-    const earlierPlaces = [...this.places];
-    const { revision, kvs } = await read();
-    // A new stream has begun another read.
-    if (this.early !== early) return;
-    this.early = undefined;
-    this.revision = revision;
-    const entries = kvs.toSorted((a, b) => a.createRevision - b.createRevision).map(entryOf);
-    this.entries = new Map(entries.map((entry) => [entry.key, entry]));
-    // The read cannot be older than these places, unless the cluster was restored to a time before they joined.
-    for (const place of earlierPlaces) if (place.token > revision) place.lose();
-    this.apply(early.flat());
-  }
-
-  apply(events: readonly EventMessage[]): void {
-    if (this.early !== undefined) return void this.early.push(events);
-    const known = this.revision;
-    for (const { type, kv } of events) {
-      if (kv === undefined || kv.modRevision <= known) continue;
-      const entry = entryOf(kv);
-      if (type === PUT) this.entries.set(entry.key, entry);
-      else this.entries.delete(entry.key);
-      this.revision = kv.modRevision;
-    }
-    this.updatePlaces();
-  }
-
-  private updatePlaces(): void {
-    const holders = new Set(holdersIn(this.entries.values()));
-    for (const place of this.places) {
-      // The watch has not reported this entry yet.
-      if (place.token > this.revision) continue;
-      const entry = this.entries.get(place.id);
-      if (entry?.modRevision !== place.token) place.lose();
-      else if (holders.has(entry)) place.grant();
-    }
-  }
-}
-
-function entryOf(kv: KeyValueMessage): Entry {
-  const key = binaryOf(kv.key);
-  const { permits, isShared } = readLabel(key);
-  return { key, modRevision: kv.modRevision, permits, isShared };
 }

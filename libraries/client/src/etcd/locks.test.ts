@@ -11,6 +11,7 @@ import { until } from "@quorate/testkit/wait";
 import type { Lock } from "../index.ts";
 import { startNode, startProxy } from "../suites/servers.fixture.ts";
 import { Validity } from "../validity.ts";
+import { QueueCache } from "./queue-cache.ts";
 
 const numbers = (length: number): readonly number[] => Array.from({ length }, (_, n) => n);
 
@@ -219,4 +220,58 @@ test("the search for forgotten entries spares a key that a new call has taken me
     await new Promise<void>((resolve) => ((onSwept = resolve), deliver!()));
     await put("still", "held");
   });
+});
+
+/** Lets each of `count` clients join a lock's queue in turn, behind a holder. */
+async function lineUp(t: TestContext, count: number, options: (n: number) => object = () => ({})) {
+  const node = await startNode(t);
+  const observer = node.client();
+  const first = await observer.acquire("jobs");
+  const places = [];
+  for (const n of numbers(count)) {
+    const controller = new AbortController();
+    const held = node.client().acquire("jobs", { ...options(n), signal: controller.signal });
+    places.push({ held, giveUp: () => (controller.abort(), held.catch(() => {})) });
+    await until(async () => (await observer.locks("jobs"))[0]?.waiting === n + 1);
+  }
+  return { first, places };
+}
+
+test("a handover wakes only the clients at the front of a long queue", async (t) => {
+  const loads = t.mock.method(QueueCache.prototype, "load");
+  const { first, places } = await lineUp(t, 24);
+  // Each client reads the queue, and those that are far from the front then read their one entry.
+  await until(() => loads.mock.callCount() >= 24 + 20);
+  await Promise.all(loads.mock.calls.map(({ result }) => result!));
+  const { mock } = t.mock.method(QueueCache.prototype, "apply");
+  let holder = first;
+  for (const { held } of places) {
+    await holder.close();
+    holder = await held;
+  }
+  await holder.close();
+  const events = mock.calls.flatMap((call) => call.arguments[0]).length;
+  // Former holders hear of a few more changes, because they may ask again. Watching the queue would cost about 600.
+  assert.ok(events <= 24 * 9, `${events} events`);
+});
+
+test("a waiter far from the front gets the lock in turn, whoever gives up before it", async (t) => {
+  const { first, places } = await lineUp(t, 14, (n) => ({ shared: n >= 12 }));
+  for (const n of [9, 10, 6, 11, 1, 2]) await places[n]!.giveUp();
+  const granted: number[] = [];
+  for (const [n, { held }] of places.entries()) {
+    held.then(
+      () => granted.push(n),
+      () => {},
+    );
+  }
+  let holder = first;
+  for (const n of [0, 3, 4, 5, 7, 8]) {
+    await holder.close();
+    holder = await places[n]!.held;
+    assert.equal(granted.at(-1), n);
+  }
+  await holder.close();
+  for (const reader of await Promise.all([places[12]!.held, places[13]!.held])) await reader.close();
+  assert.equal(granted.length, 8);
 });
