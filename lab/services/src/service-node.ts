@@ -33,6 +33,8 @@ export interface NodeParts {
   readonly machine: AnyMachine;
   readonly values: ValueDisk;
   readonly config: ReplicaConfig;
+  /** See {@link NodeReplica.countsQuorums}. */
+  readonly countsQuorums: boolean;
   readonly random: Random;
   readonly gateway: (host: GatewayHost<AnyMachine>) => Accept;
 }
@@ -50,6 +52,7 @@ export class ServiceNode implements Process<NodeVocabulary> {
   constructor(parts: NodeParts) {
     this.parts = parts;
     this.replica = new NodeReplica(parts.log, parts.machine, parts.config);
+    this.replica.countsQuorums = parts.countsQuorums;
     this.replica.execution.attach(parts.values);
   }
 

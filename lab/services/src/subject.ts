@@ -2,7 +2,7 @@
 
 import { engines, REPLICA_DEFAULTS, virtualLog } from "@quorate/consensus";
 import { bytesText, plainText, Random } from "@quorate/kernel";
-import { type Cluster, type Parameters, type Settings, type Subject, substitution } from "@quorate/lab";
+import { type Cluster, type Parameter, type Parameters, type Settings, type Subject, substitution } from "@quorate/lab";
 
 import { ClusterWorkload, COMMON_MARKS, EQUAL_REPLICAS, MONOTONIC_MEMBERS, SHARED_COPIES } from "./cluster-workload.ts";
 import { nodeFormat } from "./format.ts";
@@ -36,6 +36,15 @@ const PARAMETERS: Parameters = {
   },
 };
 
+/** Real nodes always count. A run that does not say so follows the papers, as the lab's stories do. */
+const FOLLOWER_QUORUMS: Parameter = {
+  summary: "1: followers count their own quorums",
+  fallback: 0,
+  min: 0,
+  max: 1,
+  swarm: [1, 1, 1, 0],
+};
+
 /**
  * Bytes of log that a replica keeps after a checkpoint. The value is tiny, so that most nodes need a snapshot to catch
  * up after a fault.
@@ -59,7 +68,7 @@ export function serviceSubject<Machine extends AnyMachine, Up, Down>(
     version,
     summary,
     bugs,
-    parameters: { ...PARAMETERS, ...service.parameters },
+    parameters: { ...PARAMETERS, ...service.parameters, followerQuorums: FOLLOWER_QUORUMS },
     invariants: () => [
       ...service.guarantees,
       EQUAL_REPLICAS,
@@ -108,6 +117,7 @@ function openCluster(
         machine: workload.service.machine(node),
         values: workload.disks.get(node)!.mount(),
         config,
+        countsQuorums: settings["followerQuorums"] === 1,
         random: new Random(++starts),
         gateway: (host) => workload.service.gateway(host),
       }),

@@ -39,7 +39,7 @@ class ProposesUnpromised extends MultiPaxos {
 
 /** Planted bug: enters an epoch without any promise for it (breaks zab-B6). */
 class NeedsNoQuorum extends Zab {
-  protected override isQuorum(): boolean {
+  override isQuorum(): boolean {
     return true;
   }
 }

@@ -69,7 +69,7 @@ class CountsAnyVote extends Raft {
 }
 
 class HalfIsEnough extends Raft {
-  protected override isQuorum(holds: (node: NodeId) => boolean): boolean {
+  override isQuorum(holds: (node: NodeId) => boolean): boolean {
     const { voters } = this.configuration;
     return voters.filter((node) => holds(node)).length * 2 >= voters.length;
   }

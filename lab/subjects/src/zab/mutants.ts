@@ -53,7 +53,7 @@ export class LeadsWithOlderHistory extends Zab {
 }
 
 export class HalfIsQuorum extends Zab {
-  protected override isQuorum(holds: (node: NodeId) => boolean): boolean {
+  override isQuorum(holds: (node: NodeId) => boolean): boolean {
     const { voters } = this.configuration;
     return voters.filter((node) => holds(node)).length * 2 >= voters.length;
   }

@@ -62,7 +62,9 @@ type Request<T extends LogRequest["type"]> = Extract<LogRequest, { readonly type
 export abstract class LeaderBasedLog<P extends Progress = Progress> {
   protected abstract readonly config: LeaderSettings;
   abstract readonly term: Term;
-  abstract readonly log: Pick<Log, "base" | "lastIndex" | "knownIndex" | "termAt" | "at" | "range" | "compact">;
+  abstract readonly log: Pick<Log, "base" | "lastIndex" | "knownIndex" | "termAt" | "at" | "range" | "compact"> & {
+    readonly lost: { readonly size: number };
+  };
   /** Tracks the configuration entries in the log, and the seal entry that ends the log. */
   protected abstract readonly control: ControlEntries;
 
@@ -125,16 +127,26 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     return this.control.last.index;
   }
 
-  /** Whether the nodes for which `holds` returns true form a quorum that can commit an entry. */
-  protected isQuorum(holds: (node: NodeId) => boolean): boolean {
+  get view(): string | undefined {
+    const { role, leader } = this;
+    const isSettled = role === "leader" ? this.isReady && this.transfer === undefined : this.isFollowing;
+    // A lease read is answered at once, so it could not wait for the entries that a follower has committed first.
+    if (!isSettled || this.isChanging || this.isSealed || this.config.leaseReads) return undefined;
+    return `${this.term}/${leader}/${this.configurationIndex}`;
+  }
+
+  /** Whether this node votes, has lost no entries, and has promised nothing to a later leader than `leader`. */
+  protected get isFollowing(): boolean {
+    return this.role === "follower" && this.leader !== undefined && this.log.lost.size === 0;
+  }
+
+  abstract get heldIndex(): Index;
+
+  isQuorum(holds: (node: NodeId) => boolean): boolean {
     return isQuorum(this.configuration, holds, this.config.hierarchy);
   }
 
-  /**
-   * Returns the highest number that a quorum has reached, where `reached` gives each node's number, such as its match
-   * index.
-   */
-  protected reachedByQuorum(reached: (node: NodeId) => number): number {
+  reachedByQuorum(reached: (node: NodeId) => number): number {
     return reachedByQuorum(this.configuration, reached, this.config.hierarchy);
   }
 
@@ -494,7 +506,9 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
       case "arriving":
         return this.holdsUpCommit(request.at) ? this.leadership?.commits.onArriving() : undefined;
       case "waiting":
-        return this.progress.get(request.at)?.waitUntil(ctx.now + this.config.heartbeatMs);
+        return this.progress.get(request.at)?.waitUntil(ctx.now + this.config.heartbeatMs, request.counts);
+      case "counted":
+        return this.commitTo(ctx, request.index);
       case "committed":
         return this.commitTo(ctx, Math.min(request.index, this.knownIndex));
       case "install":

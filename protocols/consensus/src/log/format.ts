@@ -113,7 +113,8 @@ function requestText(r: LogRequest, data: DataText): string {
     case "snapshotFailed":
       return `snapshotFailed ${r.to}`;
     case "committed":
-      return `committed up to ${r.index}`;
+    case "counted":
+      return `${r.type} up to ${r.index}`;
     case "arriving":
     case "waiting":
       return `${r.type} at ${r.at}`;

@@ -35,7 +35,7 @@ export class Log {
   /** Size of the entries in bytes. */
   bytes = 0;
   /** The last entry that was persisted. */
-  private persistedIndex: Index = 0;
+  persistedIndex: Index = 0;
 
   /** @param initial - The configuration in force before the first entry. */
   constructor(initial: Configuration) {

@@ -58,9 +58,15 @@ export type LogRequest =
   | { readonly type: "arriving"; readonly at: NodeId }
   /**
    * A hint: the member `at` has passed on a command or a read, and waits for the entries that answer it. A leader then
-   * holds no messages back from that member (log-L11). Not answered.
+   * holds no messages back from that member (log-L11). With `counts`, the member finds out by itself which entries are
+   * committed, and waits only for the entries. Not answered.
    */
-  | { readonly type: "waiting"; readonly at: NodeId }
+  | { readonly type: "waiting"; readonly at: NodeId; readonly counts: boolean }
+  /**
+   * The caller has found out that the entries up to `index` are committed (log-D16). `index` is at most the log's
+   * `heldIndex`. Not answered.
+   */
+  | { readonly type: "counted"; readonly index: Index }
   /**
    * Sent right after a restart: the entries up to `index` are on this node's disk and are known to be committed. The
    * log outputs them without waiting for a leader, but stops at the first entry that the disk has lost. Not answered.
@@ -187,6 +193,19 @@ export interface OrderedLog<L extends LogVocabulary> extends Process<L> {
   readonly peers: readonly PeerStatus[];
   /** Whether this node leads, but has been unable to commit for several seconds (log-L10). */
   readonly isStalled?: boolean;
+  /**
+   * Names the leader, its term and its configuration, while this node may take part in a quorum that a follower counts
+   * (log-L13). Undefined while only the leader may count.
+   */
+  readonly view: string | undefined;
+  /** While there is a view: the entries up to this one equal the leader's, and have been handed to the disk. */
+  readonly heldIndex: Index;
+
+  /** Whether the nodes for which `holds` returns true form a quorum that can commit an entry. */
+  isQuorum(holds: (node: NodeId) => boolean): boolean;
+
+  /** Returns the highest number that such a quorum has reached, where `reached` gives each node's number. */
+  reachedByQuorum(reached: (node: NodeId) => number): number;
 
   /**
    * Called right after the start if this node is running this log for the first time. The node has never answered a

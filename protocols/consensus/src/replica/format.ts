@@ -73,6 +73,14 @@ function messageText<L extends LogVocabulary, P extends OrderedLog<L>>(
       return `readIndex incarnation ${m.incarnation} round ${m.round}`;
     case "readAt":
       return `readAt incarnation ${m.incarnation} round ${m.round} index ${m.index}`;
+    case "synced":
+      return `synced up to ${m.index} in view ${m.view}`;
+    case "syncWanted":
+      return `syncWanted by ${m.by}`;
+    case "vouchRequest":
+      return `vouchRequest round ${m.round} in view ${m.view}`;
+    case "vouch":
+      return `vouch round ${m.round} in view ${m.view}, index ${m.index}`;
     case "piece": {
       if (isProbe(m)) return `loss probe in the pieces of ${m.index}`;
       const { meta } = m.end ?? {};

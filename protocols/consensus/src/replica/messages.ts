@@ -154,6 +154,31 @@ export interface Report extends Quotas {
   /** Whether the sender leads but cannot commit. Its followers then fail their health checks, too. */
   readonly isStalled: boolean;
   readonly digests: readonly Digest[];
+  /** Set if the sender's release knows the messages with which a follower counts a quorum (replica-S36). */
+  readonly countsQuorums?: boolean;
+}
+
+/** The sender's disk holds the log of the view's leader up to `index`. */
+export interface Synced {
+  readonly type: "synced";
+  readonly view: string;
+  readonly index: Index;
+}
+
+/** Asks a member whether it is in the sender's view. To the leader, it is also a request for a read index. */
+export interface VouchRequest {
+  readonly type: "vouchRequest";
+  readonly view: string;
+  readonly incarnation: number;
+  readonly round: number;
+}
+
+/** The sender was in the view when the request arrived. `index` and `commit` count only if it is the leader. */
+export interface Vouch extends Omit<VouchRequest, "type"> {
+  readonly type: "vouch";
+  /** The read index, which need not be committed yet. */
+  readonly index: Index;
+  readonly commit: Index;
 }
 
 /**
@@ -286,6 +311,11 @@ export type ReplicaPeerMessage =
       readonly number: number;
       readonly answer: LeaderResponse;
     }
+  | Synced
+  /** The leader asks a follower to send `synced` to the member `by`. */
+  | { readonly type: "syncWanted"; readonly by: NodeId }
+  | VouchRequest
+  | Vouch
   | Report
   | ReadinessCheck
   | ReadinessReply

@@ -9,6 +9,7 @@
  * - Running a state machine that works outside the replica: `ProgressWatch` and `SnapshotTurns` (replica-S29 to
  *   replica-S32).
  * - Checking that a majority is ready before a change of members: `ReadinessChecks` (replica-S33).
+ * - Answering at a follower as quickly as at the leader: `FollowerQuorum` (replica-S36 to replica-S38).
  *
  * Each member regularly sends the others a report with the version that it supports, its configured quota, and digests
  * of its state. The leader derives the cluster's settings from these reports, and each member checks that its own state
@@ -18,18 +19,19 @@
  * Nothing is written to the log unless the settings change. Digests detect bugs, not a member that lies.
  */
 
-import type { Context, NodeId, RequestId } from "@quorate/kernel";
+import { type Context, Embedded, type NodeId, type Position, type RequestId } from "@quorate/kernel";
 
 import { tagOf } from "../admission/disk-ids.ts";
 import type { Index } from "../log/entry.ts";
 import type { LogOutput, LogVocabulary, OrderedLog } from "../log/ordered-log.ts";
-import { members } from "../membership/quorum.ts";
+import { members, votes } from "../membership/quorum.ts";
 import type { ValueRef } from "../values/value-disk.ts";
 import { areEqual, laterVersionText, NO_QUOTAS, type Quotas, settingsEntry } from "./cluster-settings.ts";
 import { StoredCommitIndex } from "./stored-commit-index.ts";
 import type { ReplicaConfig } from "./config.ts";
 import { Digests } from "./digests.ts";
 import { ProgressWatch } from "./external-state.ts";
+import { FollowerQuorum } from "./follower-quorum.ts";
 import type {
   PieceMessage,
   ReplicaMessage,
@@ -37,6 +39,9 @@ import type {
   ReplicaRequest,
   ReplicaVocabulary,
   Report,
+  Synced,
+  Vouch,
+  VouchRequest,
 } from "./messages.ts";
 import { Replica } from "./replica.ts";
 import { Reports } from "./reports.ts";
@@ -70,15 +75,34 @@ interface HeldCommand {
   readonly ref: ValueRef;
 }
 
+/** The context of a replica's log. It tells the replica where the log's records are on the disk. */
+class LogContext<L extends LogVocabulary, R> extends Embedded<ReplicaVocabulary<L, R>, L> {
+  private readonly replica: NodeReplica<L, R>;
+
+  constructor(ctx: Ctx<L, R>, replica: NodeReplica<L, R>) {
+    super(ctx, replica);
+    this.replica = replica;
+  }
+
+  override persist(record: L["Record"]): Position {
+    return (this.replica.unnotedPosition = super.persist(record));
+  }
+}
+
 export class NodeReplica<L extends LogVocabulary, R> extends Replica<L, R> {
   /** The reason why this replica refuses clients, or "" while it serves them. */
   fault = "";
+  /** If no member sets this, only the leader counts quorums, as in the papers (replica-S36). */
+  countsQuorums = true;
   readonly repair: ValueRepair = new ValueRepair();
+  /** The position of the log's last record, until the next `onIdle` has passed it to the `FollowerQuorum`. */
+  unnotedPosition: Position | undefined;
   private held: HeldCommand[] = [];
   private readonly quotas: Quotas;
   private readonly reports: Reports = new Reports();
   private readonly storedCommit: StoredCommitIndex = new StoredCommitIndex();
   private readonly readiness: ReadinessChecks = new ReadinessChecks();
+  protected readonly quorum: FollowerQuorum = new FollowerQuorum();
   private readonly turns: SnapshotTurns = new SnapshotTurns();
   private readonly progress: ProgressWatch = new ProgressWatch();
   /**
@@ -199,6 +223,12 @@ export class NodeReplica<L extends LogVocabulary, R> extends Replica<L, R> {
 
   override onMessage(ctx: Ctx<L, R>, from: NodeId, message: ReplicaMessage<L>): void {
     const { repair, execution } = this;
+    if (message.type === "log") return super.onMessage(ctx, from, message);
+    if (message.type === "synced" || message.type === "vouch") return this.count(ctx, from, message);
+    if (message.type === "syncWanted") return this.quorum.reportTo(message.by);
+    if (message.type === "vouchRequest") return this.onVouchRequest(ctx, from, message);
+    if (message.type === "readAt" && message.incarnation === this.incarnation)
+      this.quorum.onReadAt(this.log, message.round);
     if (message.type === "valueRequest") return repair.onRequest(ctx, execution, from, message);
     if (message.type === "valuePart") return repair.onPart(ctx, execution, from, message);
     // If the machine hangs before it has even begun the snapshot, stay silent, so that the receiver turns to another
@@ -275,12 +305,24 @@ export class NodeReplica<L extends LogVocabulary, R> extends Replica<L, R> {
     super.onRequest(ctx, id, request);
   }
 
+  override onDurable(ctx: Ctx<L, R>, position: Position): void {
+    super.onDurable(ctx, position);
+    this.checkView();
+    this.commitTo(ctx, this.quorum.onDurable(this.log, ctx.self, position));
+  }
+
   override onIdle(ctx: Ctx<L, R>): void {
     this.repairValues(ctx);
+    this.checkView();
+    const confirmed = this.quorum.takeConfirmed(this.log);
+    if (confirmed !== undefined) this.reads.onReadAt(confirmed.round, confirmed.index);
     const { checkpoints } = this.compaction;
     const before = checkpoints.lastState;
     if (this.machine.external?.pausesForSnapshots === true) this.onIdleInTurns(ctx);
     else super.onIdle(ctx);
+    if (this.unnotedPosition !== undefined) this.quorum.onWritten(this.log, this.unnotedPosition);
+    this.unnotedPosition = undefined;
+    this.quorum.report(ctx, this.log, this.reports);
     // A new checkpoint replaces all records, including the one with the commit index. That index may be ahead of the
     // checkpoint's state, so it has to be persisted again.
     if (checkpoints.lastState !== before) this.storedCommit.index = 0;
@@ -315,6 +357,7 @@ export class NodeReplica<L extends LogVocabulary, R> extends Replica<L, R> {
       this.execution.stop ??= { type: "discarded", reason: NEW_DISK };
       ctx.setTimer("report", 0);
     }
+    if (value.type === "role") this.quorum.onRole();
     super.output(ctx, value);
     if (value.type !== "role" || value.role !== "leader") return;
     this.limitPromotions();
@@ -325,6 +368,55 @@ export class NodeReplica<L extends LogVocabulary, R> extends Replica<L, R> {
   override record(record: L["Record"]): ReplicaRecord<L> {
     this.storedCommit.isDue = true;
     return super.record(record);
+  }
+
+  // Quorums that a follower counts (replica-S36 to replica-S38).
+
+  protected override logContext(ctx: Ctx<L, R>): Context<L> {
+    return new LogContext(ctx, this);
+  }
+
+  protected override get announced(): Index {
+    return this.quorum.announced;
+  }
+
+  protected override onWaiting(ctx: Ctx<L, R>, at: NodeId, isCommand: boolean): void {
+    const { log, quorum } = this;
+    const isAble = log.role === "leader" && this.reports.countsQuorums(at) && votes(log.configuration, at);
+    const counts = isAble && log.view !== undefined && quorum.isPair(log, ctx.self, at);
+    if (counts) quorum.addWaiter(at, ctx.now);
+    else if (isAble && isCommand) quorum.reportTo(at);
+    this.tellLog(ctx, { type: "waiting", at, counts });
+  }
+
+  protected override requestReadIndex(ctx: Ctx<L, R>, leader: NodeId, round: number): void {
+    if (this.quorum.request(ctx, this.log, this.reports, this.incarnation, round)) return;
+    super.requestReadIndex(ctx, leader, round);
+  }
+
+  private onVouchRequest(ctx: Ctx<L, R>, from: NodeId, request: VouchRequest): void {
+    const { log, quorum } = this;
+    const hasVouched = quorum.vouch(ctx, log, from, request);
+    if (log.role !== "leader") return;
+    // If the follower depends on a third member, which may be down, it gets the ordinary answer as well.
+    if (hasVouched && quorum.isPair(log, ctx.self, from)) this.onWaiting(ctx, from, false);
+    else super.onMessage(ctx, from, { type: "readIndex", incarnation: request.incarnation, round: request.round });
+  }
+
+  private count(ctx: Ctx<L, R>, from: NodeId, message: Synced | Vouch): void {
+    const { log, quorum } = this;
+    if (message.type === "vouch" && message.incarnation !== this.incarnation) return;
+    this.checkView();
+    const index = message.type === "synced" ? quorum.onSynced(log, from, message) : quorum.onVouch(log, from, message);
+    this.commitTo(ctx, index);
+  }
+
+  private commitTo(ctx: Ctx<L, R>, index: Index): void {
+    if (index > this.log.commitIndex) this.tellLog(ctx, { type: "counted", index });
+  }
+
+  private checkView(): void {
+    if (this.quorum.checkView(this.log)) this.reads.repeat();
   }
 
   // Lost values (replica-S22).
@@ -416,6 +508,7 @@ export class NodeReplica<L extends LogVocabulary, R> extends Replica<L, R> {
       isUsable,
       isStalled: this.log.isStalled === true,
       digests: isUsable ? [...(digests?.latest ?? [])] : [],
+      countsQuorums: this.countsQuorums,
     };
   }
 

@@ -21,8 +21,8 @@ test("all reads of one level are one request to the leader's log", () => {
   reads.add(3, "linearizable");
   assert.equal(reads.wantsRound(true), true);
   assert.deepEqual([reads.isWaiting("lease"), reads.isWaiting("linearizable")], [true, true]);
-  reads.begin(10, "lease");
-  reads.begin(11, "linearizable");
+  reads.begin(10, "lease", 0);
+  reads.begin(11, "linearizable", 0);
   assert.equal(reads.wantsRound(true), false);
   reads.onReadable(new Answers(), 11, 5);
   assert.deepEqual(reads.takeReadable(5), [1, 3]);
@@ -32,7 +32,7 @@ test("all reads of one level are one request to the leader's log", () => {
 test("a read is served when the state machine has applied its index", () => {
   const reads = new Reads();
   reads.add(1, "linearizable");
-  reads.begin(10, "linearizable");
+  reads.begin(10, "linearizable", 0);
   reads.onReadable(new Answers(), 10, 5);
   assert.deepEqual(reads.takeReadable(4), []);
   assert.deepEqual(reads.takeReadable(6), [1]);
@@ -46,7 +46,7 @@ test("read-index requests of other replicas join the leader's round, and each ge
   reads.addPeer({ peer: "c", incarnation: 1, round: 9 });
   assert.equal(reads.wantsRound(false), false, "a follower has no round for them");
   assert.equal(reads.wantsRound(true), true);
-  reads.begin(10, "linearizable");
+  reads.begin(10, "linearizable", 0);
   const answers = new Answers();
   reads.onReadable(answers, 10, 5);
   reads.onReadable(answers, 10, 5);
@@ -60,7 +60,7 @@ test("read-index requests of other replicas join linearizable reads, never lease
   const reads = new Reads();
   reads.add(1, "lease");
   reads.addPeer({ peer: "b", incarnation: 1, round: 1 });
-  reads.begin(10, "lease");
+  reads.begin(10, "lease", 0);
   const answers = new Answers();
   reads.onReadable(answers, 10, 5);
   assert.deepEqual(answers.sent, []);
@@ -92,7 +92,7 @@ test("scenario duplicate-read-context: an answer confirms only its own round", (
 test("reads that the log rejects are requested again, as linearizable", () => {
   const reads = new Reads();
   reads.add(1, "lease");
-  reads.begin(10, "lease");
+  reads.begin(10, "lease", 0);
   reads.onRejected(10);
   reads.onRejected(10);
   assert.equal(reads.isWaiting("lease"), false);
@@ -115,4 +115,25 @@ test("unanswered read requests are repeated, except recent ones", () => {
   assert.deepEqual(reads.takeReadable(1), [1], "a late answer counts");
   reads.onReadAt(3, 1);
   assert.deepEqual(reads.takeReadable(1), [2], "an answer serves earlier rounds");
+});
+
+test("a read waits for the commit of an announced entry, and is repeated if the leader changes first", () => {
+  const reads = new Reads();
+  const answers = new Answers();
+  for (const [id, atLeast] of [
+    [1, 7],
+    [2, 9],
+  ] as const) {
+    reads.add(id, "linearizable");
+    reads.begin(10 + id, "linearizable", atLeast);
+    reads.onReadable(answers, 10 + id, 5);
+  }
+  reads.onCommitIndex(answers, 6);
+  assert.deepEqual(reads.takeReadable(6), []);
+  reads.onCommitIndex(answers, 8);
+  assert.deepEqual(reads.takeReadable(8), [1]);
+  reads.repeat();
+  reads.begin(13, "linearizable", 0);
+  reads.onReadable(answers, 13, 8);
+  assert.deepEqual(reads.takeReadable(8), [2], "although entry 9 was lost");
 });

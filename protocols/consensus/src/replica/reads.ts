@@ -20,6 +20,8 @@ type Level = "linearizable" | "lease";
 interface Round {
   readonly ids: readonly RequestId[];
   readonly peers: readonly PeerRound[];
+  /** The lowest index that the reads may be served at. */
+  readonly atLeast: Index;
 }
 
 /** A request for a read index from another replica, identified by that replica's incarnation and round number. */
@@ -53,6 +55,8 @@ export class Reads {
   private peers: PeerRound[] = [];
   /** The reads that wait for a read index from the local log, by the id of the request to the log. */
   private readonly asked: Map<RequestId, Round> = new Map();
+  /** The reads whose index the local log has not committed yet. */
+  private uncommitted: Round[] = [];
   /** The reads that wait for a read index from the leader, by the number of the request to the leader. */
   private readonly forwarded: Map<number, readonly RequestId[]> = new Map();
   private rounds = 0;
@@ -108,10 +112,13 @@ export class Reads {
     return this.waiting[level].length > 0 || (level === "linearizable" && this.peers.length > 0);
   }
 
-  /** Assigns all reads that wait at `level` to one read request to the local log. */
-  begin(request: RequestId, level: Level): void {
+  /**
+   * Assigns all reads that wait at `level` to one read request to the local log.
+   * @param atLeast - The last entry that another member may have answered without this one's knowledge.
+   */
+  begin(request: RequestId, level: Level, atLeast: Index): void {
     const peers = level === "linearizable" ? this.peers.splice(0) : [];
-    this.asked.set(request, { ids: this.waiting[level].splice(0), peers });
+    this.asked.set(request, { ids: this.waiting[level].splice(0), peers, atLeast });
   }
 
   /** Assigns all waiting reads to one new request to the leader. Returns that request's round number. */
@@ -131,9 +138,21 @@ export class Reads {
     const round = this.asked.get(request);
     if (round === undefined) return;
     this.asked.delete(request);
-    if (round.ids.length > 0) this.confirmed.push({ index, ids: round.ids });
-    for (const { peer, incarnation, round: number } of round.peers) {
-      ctx.sendEagerly(peer, { type: "readAt", incarnation, round: number, index });
+    if (index < round.atLeast) this.uncommitted.push(round);
+    else this.confirm(ctx, round, index);
+  }
+
+  /** Confirms the reads that have waited for the local log to commit more than its read index (replica-S37). */
+  onCommitIndex(ctx: Pick<PartContext, "sendEagerly">, commitIndex: Index): void {
+    if (this.uncommitted.length === 0) return;
+    for (const round of this.uncommitted) if (round.atLeast <= commitIndex) this.confirm(ctx, round, round.atLeast);
+    this.uncommitted = this.uncommitted.filter(({ atLeast }) => atLeast > commitIndex);
+  }
+
+  private confirm(ctx: Pick<PartContext, "sendEagerly">, { ids, peers }: Round, index: Index): void {
+    if (ids.length > 0) this.confirmed.push({ index, ids });
+    for (const { peer, incarnation, round } of peers) {
+      ctx.sendEagerly(peer, { type: "readAt", incarnation, round, index });
     }
   }
 
@@ -160,8 +179,9 @@ export class Reads {
     this.waiting.linearizable.push(...round.ids);
   }
 
-  /** Queues all forwarded reads again, because the leader has changed. */
+  /** Queues the reads again that depend on the leader, because it has changed. */
   repeat(): void {
+    for (const { ids } of this.uncommitted.splice(0)) this.waiting.linearizable.push(...ids);
     for (const ids of this.forwarded.values()) this.waiting.linearizable.push(...ids);
     this.forwarded.clear();
   }

@@ -1,7 +1,7 @@
 /**
  * A replicated state machine on top of any ordered log (Raft, Multi-Paxos or Zab). The log only orders entries. The
  * replica adds batching, forwarding to the leader, exactly-once execution, reads, checkpoints and snapshot transfer.
- * Its rules are replica-S1 to replica-S35 of PROTOCOL.md.
+ * Its rules are replica-S1 to replica-S38 of PROTOCOL.md.
  *
  * A command joins a batch in the `Outbox` (`enqueue`), and the batch goes to the leader (`sendBatches`), which proposes
  * it as one log entry (`propose`). Once the log has committed the entry (`output`), every replica executes it
@@ -226,7 +226,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
         if (this.isCongested && this.log.urgent?.(message.message) === undefined) return;
         return this.log.onMessage(this.logContext(ctx), from, message.message);
       case "forward": {
-        this.tellLog(ctx, { type: "waiting", at: from });
+        this.onWaiting(ctx, from, true);
         const batch = readBatch(message.batch);
         if (batch && this.execution.knows(batch)) return this.propose(ctx, batch, message.batch);
         return ctx.note({ type: "batchRejected", from });
@@ -245,10 +245,14 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
       case "turn":
       case "valueRequest":
       case "valuePart":
+      case "synced":
+      case "syncWanted":
+      case "vouchRequest":
+      case "vouch":
         return;
       case "readIndex": {
         const { incarnation, round } = message;
-        this.tellLog(ctx, { type: "waiting", at: from });
+        this.onWaiting(ctx, from, false);
         // Only a leader answers. The sender repeats the request when it has found the leader.
         if (this.log.role === "leader") this.reads.addPeer({ peer: from, incarnation, round });
         return;
@@ -336,6 +340,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
       this.startReads(ctx);
     }
     this.log.onIdle?.(this.logContext(ctx));
+    this.reads.onCommitIndex(ctx, this.log.commitIndex);
     const { execution, sender } = this;
     if (execution.checkValues() && !execution.isUnfinished && !execution.isLost) this.serveReads(ctx);
     for (const request of sender.follow(ctx, this)) this.tellLog(ctx, request);
@@ -419,18 +424,29 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
 
   /** Requests one read index for all reads that arrived in this turn of the event loop (replica-S4). */
   private startReads(ctx: Ctx<L, R>): void {
-    const { leader, incarnation } = this;
+    const { leader } = this;
     if (leader === undefined || !this.reads.wantsRound(leader === ctx.self)) return;
-    if (leader !== ctx.self) {
-      const round = this.reads.beginRound();
-      return ctx.sendEagerly(leader, { type: "readIndex", incarnation, round });
-    }
+    if (leader !== ctx.self) return this.requestReadIndex(ctx, leader, this.reads.beginRound());
     for (const level of ["lease", "linearizable"] as const) {
       if (!this.reads.isWaiting(level)) continue;
       const request = ++this.requests;
-      this.reads.begin(request, level);
+      this.reads.begin(request, level, this.announced);
       this.askLog(ctx, request, { type: "read", level });
     }
+  }
+
+  protected requestReadIndex(ctx: Ctx<L, R>, leader: NodeId, round: number): void {
+    ctx.sendEagerly(leader, { type: "readIndex", incarnation: this.incarnation, round });
+  }
+
+  /** The last entry that a follower may have committed before this leader. Here, no follower does that. */
+  protected get announced(): Index {
+    return 0;
+  }
+
+  /** Called when another member has passed on a command or a read, and waits for the entries that answer it. */
+  protected onWaiting(ctx: Ctx<L, R>, at: NodeId, _isCommand: boolean): void {
+    this.tellLog(ctx, { type: "waiting", at, counts: false });
   }
 
   /** Passes a leader-only request to this node's log, which rejects it if this node does not lead. */
@@ -445,7 +461,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
 
   // The interface to the embedded log.
 
-  private logContext(ctx: Ctx<L, R>): Context<L> {
+  protected logContext(ctx: Ctx<L, R>): Context<L> {
     return new Embedded<ReplicaVocabulary<L, R>, L>(ctx, this);
   }
 

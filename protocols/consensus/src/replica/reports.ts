@@ -41,6 +41,11 @@ export class Reports {
     return this.received.get(member)?.report.isStalled === true;
   }
 
+  /** Whether a member has recently reported that it knows the messages of a `FollowerQuorum`. */
+  countsQuorums(member: NodeId): boolean {
+    return this.received.get(member)?.report.countsQuorums === true;
+  }
+
   /** Called once per report interval. Drops the reports that have become too old. */
   age(): void {
     for (const [member, each] of this.received) {

@@ -22,6 +22,8 @@ export function urgentForm<L extends LogVocabulary>(
     }
     case "readIndex":
     case "readAt":
+    case "vouchRequest":
+    case "vouch":
     case "pieceRequest":
     case "transferEnded":
     case "sendSnapshot":

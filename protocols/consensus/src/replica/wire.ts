@@ -8,11 +8,13 @@ import { bool, bytes, demand, type Codec, list, oneOf, option, struct, text, uin
 import { configurationCodec, ORDINALS, type SnapshotMeta, snapshotMetaCodec } from "../log/entry.ts";
 import type { MembershipChange } from "../membership/changes.ts";
 import type { LogVocabulary } from "../log/ordered-log.ts";
+import type { Digest } from "./digests.ts";
 import type {
   LeaderRequest,
   LeaderResponse,
   ReplicaMessage,
   ReplicaRecord,
+  Report,
   SnapshotEnd,
   TransferId,
 } from "./messages.ts";
@@ -98,12 +100,21 @@ const originCodec: Codec<TransferId | undefined> = option(
 );
 
 /**
+ * Stands for a report's `countsQuorums`. A member of 75ef17e06 would reject a new field, but ignores a digest at an
+ * index that no log reaches.
+ */
+const COUNTS_QUORUMS: Digest = Object.freeze({ index: Number.MAX_SAFE_INTEGER, value: 0 });
+
+type OnWire<L extends LogVocabulary> = Exclude<ReplicaMessage<L>, Report> | Omit<Report, "countsQuorums">;
+
+/**
  * Creates the codec for a replica's messages. Do not reuse tags 5 to 7, which belonged to an earlier form of snapshot
  * transfer.
  */
 export function replicaMessageCodec<L extends LogVocabulary>(message: Codec<L["Message"]>): Codec<ReplicaMessage<L>> {
   const transfer = { incarnation: uint, stream: uint };
-  return union<ReplicaMessage<L>>({
+  const request = { view: text, incarnation: uint, round: uint };
+  const codec = union<OnWire<L>>({
     log: [1, { message }],
     forward: [2, { batch: bytes }],
     readIndex: [3, { incarnation: uint, round: uint }],
@@ -120,6 +131,10 @@ export function replicaMessageCodec<L extends LogVocabulary>(message: Codec<L["M
     readinessCheck: [22, { incarnation: uint, round: uint }],
     readinessReply: [23, { incarnation: uint, round: uint, isReady: bool }],
     turn: [24, { stage: oneOf(["none", "due", "pausing"]), ticket: uint }],
+    synced: [25, { view: text, index: uint }],
+    syncWanted: [26, { by: text }],
+    vouchRequest: [27, request],
+    vouch: [28, { ...request, index: uint, commit: uint }],
     valueRequest: [30, { id: text, ref: uint, offset: uint }],
     valuePart: [
       31,
@@ -144,6 +159,18 @@ export function replicaMessageCodec<L extends LogVocabulary>(message: Codec<L["M
       },
     ],
   });
+  return {
+    write(writer, value) {
+      const isMarked = value.type === "report" && value.countsQuorums === true;
+      codec.write(writer, isMarked ? { ...value, digests: [...value.digests, COUNTS_QUORUMS] } : value);
+    },
+    read(reader) {
+      const value = codec.read(reader);
+      if (value.type !== "report") return value;
+      const digests = value.digests.filter(({ index }) => index !== COUNTS_QUORUMS.index);
+      return digests.length < value.digests.length ? { ...value, digests, countsQuorums: true } : value;
+    },
+  };
 }
 
 export function replicaRecordCodec<L extends LogVocabulary>(record: Codec<L["Record"]>): Codec<ReplicaRecord<L>> {

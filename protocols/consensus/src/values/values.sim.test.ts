@@ -327,12 +327,15 @@ test("replica-S22: if the last copy is lost after a command was accepted, all me
   assert.equal(cluster.blobs(leader).get(0)?.length, 77);
 });
 
-test("replica-S22: a member serves no read while it waits for a value in the middle of an entry", () => {
+test("replica-S22: a member serves no read while it waits for a value in the middle of an entry", (t) => {
   const cluster = filled(2);
   const { leader, sim } = cluster;
   const before = cluster.at(leader).log.lastIndex;
   // Both commands go into one entry, and only the second needs the damaged value.
+  const onIdle = t.mock.method(cluster.at(leader), "onIdle", () => {});
   for (const key of [1, 0]) cluster.put(leader, key, 77);
+  sim.runFor(1);
+  onIdle.mock.restore();
   while (cluster.at(leader).log.lastIndex === before) sim.step();
   damage(cluster, leader, 0);
   while (!cluster.at(leader).execution.isUnfinished && sim.now < 20_000) sim.step();

@@ -56,6 +56,7 @@ const REPORTS: ReadonlySet<LogRequest["type"]> = new Set([
   "arriving",
   "waiting",
   "committed",
+  "counted",
 ]);
 
 type Inner = Extract<VirtualLogMessage, { type: "inner" }>;
@@ -164,6 +165,23 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
 
   get damaged(): ReadonlySet<Index> | undefined {
     return this.current.log.damaged;
+  }
+
+  get view(): string | undefined {
+    const { view } = this.current.log;
+    return view && `${this.generation.number}/${view}`;
+  }
+
+  get heldIndex(): Index {
+    return this.current.log.heldIndex;
+  }
+
+  isQuorum(holds: (node: NodeId) => boolean): boolean {
+    return this.current.log.isQuorum(holds);
+  }
+
+  reachedByQuorum(reached: (node: NodeId) => number): number {
+    return this.current.log.reachedByQuorum(reached);
   }
 
   /** The logs of all generations that this node serves, oldest first. */
@@ -354,9 +372,9 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     if (type === "health") this.isSlow = request.slow;
     if (!this.hasBegun) return isReport ? undefined : this.reject(ctx, id, "notLeader");
     if (type === "snapshotSent") this.onSnapshotSent(ctx, id, request);
-    // Pass the recovered commit index only to the current engine's log. An earlier engine's log may have entries at the
-    // same indices, which it appended after the switch. Those must not count as committed.
-    else if (type === "committed") this.current.request(ctx, id, request);
+    // Pass a commit index only to the current engine's log. An earlier engine's log may have entries at the same
+    // indices, which it appended after the switch. Those must not count as committed.
+    else if (type === "committed" || type === "counted") this.current.request(ctx, id, request);
     else if (isReport) for (const loglet of this.loglets) loglet.request(ctx, id, request);
     else {
       const problem = type === "seal" ? this.problemOf(request.data) : undefined;

@@ -96,6 +96,15 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     return this.leadership?.phase ?? this.session?.phase ?? "election";
   }
 
+  /** In a new session, the follower may accept a later epoch, and its history may differ from the leader's. */
+  protected override get isFollowing(): boolean {
+    return super.isFollowing && this.phase === "broadcast";
+  }
+
+  override get heldIndex(): Index {
+    return this.log.persistedIndex;
+  }
+
   // Events.
 
   recover(record: Record): void {

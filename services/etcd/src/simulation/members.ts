@@ -69,6 +69,7 @@ export class EtcdMembers {
       machine: store,
       values: this.disks.get(node)!.mount(),
       config: REPLICA_DEFAULTS,
+      countsQuorums: true,
       random: new Random(++this.starts),
       gateway: (host) => {
         // The cast is safe because the machine is this store.

@@ -104,12 +104,20 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
   }
 
   /** Whether the nodes for which `holds` returns true form a phase 2 (accept) quorum. */
-  protected override isQuorum(holds: (node: NodeId) => boolean): boolean {
+  override isQuorum(holds: (node: NodeId) => boolean): boolean {
     return isQuorumFor("accept", this.configuration, this.quorums, holds);
   }
 
-  protected override reachedByQuorum(reached: (node: NodeId) => number): number {
+  override reachedByQuorum(reached: (node: NodeId) => number): number {
     return reachedByAccepting(this.configuration, this.quorums, reached);
+  }
+
+  protected override get isFollowing(): boolean {
+    return super.isFollowing && this.promised.node === this.leader;
+  }
+
+  override get heldIndex(): Index {
+    return this.leadership?.persistedIndex ?? this.acceptor.acceptedThrough(this.commitIndex);
   }
 
   // Start.

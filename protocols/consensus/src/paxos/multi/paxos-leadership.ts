@@ -48,7 +48,7 @@ export class PaxosLeadership extends Leadership {
   /** Clients' values that are waiting for a slot. */
   private queued: Queued[] = [];
   /** The last slot, proposed or chosen, that the leader has handed to its disk. */
-  private persistedIndex: Index;
+  persistedIndex: Index;
 
   /** @param chosen - The slots up to this one are known to be chosen. The methods use `chosen` in the same way. */
   constructor(ballot: Ballot, chosen: Index) {

@@ -1,0 +1,167 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import type { NodeId } from "@quorate/kernel";
+
+import { ENGINE_NAMES, SimulatedGroup } from "../simulated-group.fixture.ts";
+import { Member, runGroup, type RunOptions } from "./follower-quorum.fixture.ts";
+import { type CountedLog, FollowerQuorum } from "./follower-quorum.ts";
+import type { PartContext, Synced } from "./messages.ts";
+
+const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 6);
+const ONE_WAY_MS = 10;
+const FIVE = ["a", "b", "c", "d", "e"];
+
+/** Returns how many times a write and a read at a member cross the network. */
+function hopsAt(group: SimulatedGroup, node: NodeId) {
+  const hops = (isDone: () => boolean) => {
+    const start = group.simulation.now;
+    while (!isDone()) group.simulation.step();
+    const took = group.simulation.now - start;
+    group.simulation.runFor(200);
+    return Math.floor(took / ONE_WAY_MS);
+  };
+  const write = group.write(node);
+  const writeHops = hops(() => write.isExecuted);
+  const read = group.read(node, "linearizable");
+  return { write: writeHops, read: hops(() => read.length !== undefined) };
+}
+
+for (const engine of ENGINE_NAMES) {
+  const latencyMs = [ONE_WAY_MS, ONE_WAY_MS] as const;
+
+  test(`${engine}: each of three members answers in one round trip`, () => {
+    const group = new SimulatedGroup(engine, { latencyMs });
+    for (const node of group.nodes) assert.deepEqual(hopsAt(group, node), { write: 2, read: 2 }, node);
+  });
+
+  test(`${engine}: among five, a third member answers the follower directly`, () => {
+    const group = new SimulatedGroup(engine, { latencyMs, nodes: FIVE });
+    for (const node of FIVE) {
+      assert.deepEqual(hopsAt(group, node), { write: node === group.leader ? 2 : 3, read: 2 }, node);
+    }
+  });
+
+  test(`${engine}: among five, a follower soon asks another member if the third one is down`, () => {
+    for (const down of FIVE) {
+      const group = new SimulatedGroup(engine, { latencyMs, nodes: FIVE });
+      if (down === group.leader) continue;
+      group.simulation.crash(down);
+      const node = FIVE.find((each) => each !== down && each !== group.leader)!;
+      const reads = [1, 2, 3, 4].map(() => hopsAt(group, node).read);
+      assert.ok(Math.max(...reads) <= 4 && reads.at(-1) === 2, `${reads.join()} without ${down}`);
+    }
+  });
+
+  test(`${engine}: with lease reads, followers take the ordinary path`, () => {
+    const group = new SimulatedGroup(engine, { latencyMs, log: { leaseReads: true } });
+    const follower = group.nodes.find((node) => node !== group.leader)!;
+    assert.deepEqual(hopsAt(group, follower), { write: 4, read: 4 });
+  });
+
+  test(`${engine}: reads are linearizable and no write is lost, in ${SEEDS} runs (QUORATE_SEEDS=${SEEDS})`, () => {
+    let early = 0;
+    for (let seed = 1; seed <= SEEDS; seed++) {
+      const options = { engine, seed, voters: seed % 3 === 0 ? 5 : 3, hasOldMember: seed % 5 === 0 };
+      const outcome = runGroup(options);
+      assert.equal(outcome.problem, undefined, JSON.stringify(options));
+      early += outcome.early;
+    }
+    assert.ok(early > 0, "some follower has answered before its leader knew");
+  });
+}
+
+function withQuorum(Quorum: typeof FollowerQuorum): typeof Member {
+  return class extends Member {
+    protected override readonly quorum = new Quorum();
+  };
+}
+
+class AnnouncesBeforeSync extends FollowerQuorum {
+  protected override send(ctx: PartContext, to: NodeId, message: Synced, role: CountedLog["role"]): void {
+    if (role !== "leader") return super.send(ctx, to, message, role);
+    this.announced = message.index;
+    ctx.sendEagerly(to, message);
+  }
+}
+
+class CountsOlderTerms extends Member {
+  constructor(...[log, ...rest]: ConstructorParameters<typeof Member>) {
+    super(Object.defineProperty(log, "heldIndex", { get: () => log.knownIndex }), ...rest);
+  }
+}
+
+class ReadsBelowAnnounced extends Member {
+  protected override get announced(): number {
+    return 0;
+  }
+}
+
+class VouchesBelowAnnounced extends FollowerQuorum {
+  protected override readIndex({ commitIndex }: CountedLog): number {
+    return commitIndex;
+  }
+}
+
+class ForgetsAnnouncedWithoutView extends Member {
+  protected override get announced(): number {
+    return this.log.view === undefined ? 0 : super.announced;
+  }
+}
+
+class AnyTwoMembers extends FollowerQuorum {
+  protected override isQuorum(log: CountedLog, holds: (node: NodeId) => boolean): boolean {
+    const { voters, learners } = log.configuration;
+    return [...voters, ...learners].filter(holds).length > voters.length >> 1;
+  }
+}
+
+class LearnerVouches extends withQuorum(AnyTwoMembers) {
+  constructor(...[log, ...rest]: ConstructorParameters<typeof Member>) {
+    const get = () => {
+      const { role, term, leader, configurationIndex } = log;
+      if (role !== "learner" || leader === undefined) return Reflect.get(Object.getPrototypeOf(log), "view", log);
+      return `1/${term}/${leader}/${configurationIndex}`;
+    };
+    super(Object.defineProperty(log, "view", { get }), ...rest);
+  }
+}
+
+class ServesLaterReads extends FollowerQuorum {
+  override takeConfirmed(log: CountedLog) {
+    const confirmed = super.takeConfirmed(log);
+    return confirmed && { ...confirmed, round: Infinity };
+  }
+}
+
+/** Each planted bug, with what it must be found as. */
+const BUGS: readonly (readonly [string, "stale read" | "lost write", Partial<RunOptions>])[] = [
+  [
+    "counts a leader that has not synced",
+    "lost write",
+    { Member: withQuorum(AnnouncesBeforeSync), only: "loseUnsynced" },
+  ],
+  ["counts an entry of an older term", "lost write", { Member: CountsOlderTerms }],
+  ["the leader reads below an announced entry", "stale read", { Member: ReadsBelowAnnounced }],
+  ["a follower reads below an announced entry", "stale read", { Member: withQuorum(VouchesBelowAnnounced) }],
+  [
+    "the ordinary path forgets the announced entries",
+    "stale read",
+    { Member: ForgetsAnnouncedWithoutView, only: "leaveView" },
+  ],
+  ["a learner vouches", "stale read", { Member: LearnerVouches, only: "depose" }],
+  ["a member that has lost its disk vouches", "stale read", { engine: "zab", reusesDiskIds: true, only: "depose" }],
+  ["a request serves a read that is newer", "stale read", { Member: withQuorum(ServesLaterReads) }],
+];
+
+for (const [name, kind, options] of BUGS) {
+  test(`the simulator finds a planted bug: ${name}`, (t) => {
+    const isFound = (seed: number) =>
+      runGroup({ engine: "raft", voters: 3, seed, ...options }).problem?.startsWith(kind);
+    const seed = Array.from({ length: 100 }, (_, i) => i + 1).find(isFound);
+    assert.ok(seed !== undefined, "it is not found");
+    t.diagnostic(`seed ${seed}`);
+    const { Member: _, reusesDiskIds: __, ...correct } = options;
+    assert.equal(runGroup({ engine: "raft", voters: 3, seed, ...correct }).problem, undefined, "without the bug");
+  });
+}
