@@ -151,8 +151,7 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
       case "pong":
         return this.onPong(ctx, from, message);
       case "ended":
-        if (this.session?.includes(from, message, this.log) !== true) return;
-        return this.endSession(ctx, this.session);
+        return this.session?.includes(from, message, this.log) ? this.endSession(ctx, this.session) : undefined;
       case "resigned":
         return this.onResigned(ctx, from, message);
       case "fetch":
@@ -208,9 +207,8 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
   }
 
   onIdle(ctx: Ctx): void {
-    const { leadership } = this;
-    if (leadership === undefined) this.session?.acknowledge(ctx, this.log);
-    else this.broadcast(ctx, leadership);
+    if (this.leadership === undefined) this.session?.acknowledge(ctx, this.log);
+    else this.broadcast(ctx, this.leadership);
   }
 
   override onUnreachable(ctx: Ctx, peer: NodeId): void {
@@ -737,8 +735,7 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
   private onFetched(ctx: Ctx, m: Received<"fetched">): void {
     const repaired = repairLog(ctx, this.log, m);
     if (repaired?.reconfigured === true) this.onConfiguration(ctx);
-    if (repaired === undefined || this.phase !== "election") return;
-    this.repair.request(ctx, this.log, this.others(ctx), false);
+    if (repaired && this.phase === "election") this.repair.request(ctx, this.log, this.others(ctx), false);
   }
 
   protected onAbsent(ctx: Ctx, from: NodeId, m: Received<"absent">): void {
