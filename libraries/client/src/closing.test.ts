@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { once } from "node:events";
 import { test } from "node:test";
 import { promisify } from "node:util";
 
@@ -162,6 +163,35 @@ test("of many requests that wait for a handle, only the one that has it goes on 
   };
   await Promise.allSettled([1, 2, 3].map(serve));
   assert.deepEqual(served, [1]);
+});
+
+test("a handle that a helper has taken admits further locks at close, but later handles do not prolong that", async () => {
+  const q = connect("memory://closing-helper");
+  const lockAccount = async () => q.acquire((await q.get("name")) ?? "account");
+  const early = await lockAccount();
+  const closing = q.close();
+  const late = await q.acquire("ledger");
+  await early.close();
+  await assert.rejects(q.acquire("next"), { code: "closed" });
+  await late.close();
+  await closing;
+});
+
+test("a leader that running work has begun steps down at close", async () => {
+  const q = connect("memory://closing-nested-leader");
+  const wasAborted = await q.lock("outer", async ({ signal }) => {
+    await q.lead("inner", (leader) => {
+      const aborted = once(leader.signal, "abort");
+      void q.close();
+      return aborted;
+    });
+    await assert.rejects(
+      q.lead("later", () => {}),
+      { code: "closed" },
+    );
+    return signal.aborted;
+  });
+  assert.equal(wasAborted, false);
 });
 
 test("a leader that steps down at close can still take a lock", async () => {

@@ -2,6 +2,9 @@
  * Decides which calls may still get a lock while the client closes. Work that is running may need further locks to
  * finish. Any other call would begin work that has too little time left, so it is refused. The async context tells the
  * two apart.
+ *
+ * No context shows which code works under a handle. So all calls are admitted while a handle from before the shutdown
+ * is open.
  */
 
 import { AsyncLocalStorage } from "node:async_hooks";
@@ -30,6 +33,8 @@ export class RunningWork {
   private readonly stopping: AbortSignal;
   /** The calls that running work has made, each with the tasks that it is nested in. */
   private readonly nested = new Map<AbortController, readonly Task[]>();
+  /** Stands for the work under all handles that were granted before `close`, and counts the open ones. */
+  private readonly handles = { owner: this, isRunning: false, count: 0 };
 
   /**
    * @param closing - Aborts when `close` is called.
@@ -43,20 +48,31 @@ export class RunningWork {
 
   /** Call this in the context of the application's call, before any `await`. */
   admit(use: "function" | "handle" | "endless"): Admission {
-    const outer = runningTasks();
-    const handle = use === "handle" ? { owner: this, isRunning: false } : undefined;
-    // The work under a handle is no function of ours to run: it is the caller's code after its `await`.
-    if (handle !== undefined) context.enterWith([...outer, handle]);
-    const run: Admission["run"] = (work) => this.run(handle ?? { owner: this, isRunning: false }, work);
-    const own = outer.filter(({ owner }) => owner === this);
+    const run: Admission["run"] = (work) => {
+      if (use !== "handle") return this.run(work);
+      return this.closing.aborted ? Promise.try(work) : this.hold(work);
+    };
+    const own = [...runningTasks(), this.handles].filter(({ owner, isRunning }) => owner === this && isRunning);
     if (use === "endless" || own.length === 0 || this.stopping.aborted) return { signal: this.closing, run, end() {} };
     const call = new AbortController();
     this.nested.set(call, own);
     return { signal: call.signal, run, end: () => void this.nested.delete(call) };
   }
 
-  private async run<T>(task: Task, work: () => T | Promise<T>): Promise<T> {
-    task.isRunning = true;
+  private async hold<T>(work: () => T | Promise<T>): Promise<T> {
+    const { handles } = this;
+    handles.count++;
+    handles.isRunning = true;
+    try {
+      return await work();
+    } finally {
+      handles.isRunning = --handles.count > 0;
+      if (this.closing.aborted) this.refuseUnneeded();
+    }
+  }
+
+  private async run<T>(work: () => T | Promise<T>): Promise<T> {
+    const task = { owner: this, isRunning: true };
     try {
       return await context.run([...runningTasks(), task], work);
     } finally {

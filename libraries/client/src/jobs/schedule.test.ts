@@ -204,3 +204,13 @@ test("around the changes of the clocks, the due times are those that croner find
     }
   }
 });
+
+test("a period is refused if its due time is no date", () => {
+  assert.throws(() => readSchedule(Number.MAX_SAFE_INTEGER), RangeError);
+  assert.equal(new Date(readSchedule(8.64e15).next(Date.now())).getUTCFullYear(), 275_760);
+});
+
+test("the latest due time of several in one minute is never in the future", async () => {
+  const schedule = await checkedSchedule({ cron: "10,40 * * * * *", timeZone: "UTC" });
+  assert.equal(schedule.latest(Date.parse("2030-01-01T08:00:20Z")), Date.parse("2030-01-01T08:00:10Z"));
+});

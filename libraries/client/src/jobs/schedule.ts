@@ -38,6 +38,8 @@ export interface Schedule {
 const CRON_OPTIONS: OptionNames<CronSchedule> = { cron: true, timeZone: true };
 /** Due times of a cron expression have to be counted one by one, so we stop at this number. */
 export const MAX_MISSED = 1000;
+/** With a longer period, the first due time would lie beyond the range of `Date`. */
+const MAX_PERIOD_MS = 8.64e15;
 
 /**
  * Reads a schedule. For a cron schedule, {@link loadCron} must have resolved.
@@ -49,7 +51,7 @@ export function readSchedule(schedule: number | CronSchedule): Schedule {
     const forms = 'a period in milliseconds, or an object such as { cron: "0 4 * * *" }';
     throw new TypeError(`the schedule is ${shownValue(schedule)}, but must be ${forms}`);
   }
-  checkWholeNumber("periodMs", schedule, 1);
+  checkWholeNumber("periodMs", schedule, 1, MAX_PERIOD_MS);
   const latest = (time: number): number => time - (time % schedule);
   return {
     given: schedule,

@@ -13,6 +13,7 @@ import { MemoryStore } from "../store/memory.ts";
 import { StoreBackend } from "../store/store-backend.ts";
 import { RecordingLogger } from "../suites/logger.fixture.ts";
 import { Job } from "./job.ts";
+import { JobKeys } from "./job-keys.ts";
 import { RUNS, schedulePath } from "./keys.ts";
 
 const HOUR_MS = 3_600_000;
@@ -153,4 +154,22 @@ test("the event loop goes on while an instance takes over thousands of schedules
   void q.schedules("sync").run(() => {});
   await until(() => started === 2000);
   assert.ok(most <= 1000, `${most} schedules in one turn`);
+});
+
+test("a change begins again if an overdue run is claimed between its read and its write", async (t) => {
+  const { clock, syncs, run, nextHours } = groupOf(t);
+  await syncs.set("a", at(1));
+  clock.hour = 2;
+  const load = JobKeys.prototype.load; // oxlint-disable-line typescript/unbound-method
+  const { mock } = t.mock.method(JobKeys.prototype, "load");
+  let loadsBeforeWrite = 0;
+  mock.mockImplementationOnce(async function (this: JobKeys, ...args: Parameters<typeof load>) {
+    const snapshot = await load.apply(this, args);
+    assert.equal(await run(1), "a 1 0");
+    loadsBeforeWrite = mock.callCount();
+    return snapshot;
+  });
+  await syncs.set("a", at(5));
+  assert.equal(mock.callCount(), loadsBeforeWrite + 1);
+  assert.equal(await nextHours(), "5");
 });

@@ -55,10 +55,22 @@ export async function directory(session: Caller, path: string): Promise<Guarded>
     const [, reply] = await session.callAll([sync(path), getAcl(path)], READ);
     const found = guardedIn(path, reply);
     if (found !== undefined) return found;
-    const acl = await aclBelow(session, await directory(session, parentOf(path)!));
-    const { code } = await session.call(create(path, { data: null, acl }), READ);
-    if (code !== Code.ok && code !== Code.nodeExists && code !== Code.noNode) throw refusal(code);
+    // Thousands of calls may miss the same directory at once. If another call's attempt fails, this one makes its own.
+    const { creations } = session;
+    const running = creations.get(path)?.catch(() => {});
+    if (running === undefined)
+      creations.set(
+        path,
+        createDirectory(session, path).finally(() => creations.delete(path)),
+      );
+    await (running ?? creations.get(path));
   }
+}
+
+async function createDirectory(session: Caller, path: string): Promise<void> {
+  const acl = await aclBelow(session, await directory(session, parentOf(path)!));
+  const { code } = await session.call(create(path, { data: null, acl }), READ);
+  if (code !== Code.ok && code !== Code.nodeExists && code !== Code.noNode) throw refusal(code);
 }
 
 /**

@@ -52,7 +52,9 @@ export interface CallOptions {
 }
 
 /** Sends operations. It is either an {@link EnsembleSession}, or its view for one call of the application. */
-export type Caller = Pick<EnsembleSession, "chroot" | "user" | "call" | "callAll"> & { readonly limit?: Limit };
+export type Caller = Pick<EnsembleSession, "chroot" | "user" | "creations" | "call" | "callAll"> & {
+  readonly limit?: Limit;
+};
 
 interface Route {
   readonly connection: ClientConnection;
@@ -73,6 +75,8 @@ const CONNECT_MS = 2000;
 const RENEWALS = 4;
 
 export class EnsembleSession {
+  /** The directories that are being created, by their paths. */
+  readonly creations: Map<string, Promise<void>> = new Map();
   /**
    * The session timeout: how long the session survives without a connection. The servers choose it, close to what we
    * requested.
@@ -120,6 +124,7 @@ export class EnsembleSession {
       limit,
       chroot: this.chroot,
       user: this.user,
+      creations: this.creations,
       call: (operation, options) => this.call(operation, { ...options, limit }),
       callAll: (operations, options) => this.callAll(operations, { ...options, limit }),
     };
