@@ -58,6 +58,7 @@ const ROWS = {
       "/mariadb-refusals.",
       "/participants/contention.",
       "/participants/deadlocks.",
+      "/participants/guarding-locks.",
       "/participants/identity.",
       "/participants/isolation.",
       "/participants/old-markers.",

@@ -59,11 +59,21 @@ export class Administration {
         await answerOf(name, (await participants.get(name))!.committed(["q"]));
         const { ledger } = await this.directory.check(name);
         listing = await perform(withHeuristics(listing, ledger, systemTimers, participants));
+        listing = { ...listing, transactions: [...listing.transactions, ...(await this.earlyCommitsAt(name))] };
       } catch (error) {
         listing = { ...listing, problems: { ...listing.problems, [name]: messageOf(error) } };
       }
     }
     return this.withStranded(listing);
+  }
+
+  /** Lists the aborted transactions of which a statement such as `TRUNCATE` has committed a part in a database. */
+  private async earlyCommitsAt(participant: string): Promise<readonly TxView[]> {
+    const database = await this.participants.get(participant);
+    if (database?.type !== "mariadb") return [];
+    const branches = [{ participant, state: "contrary" } as const];
+    const txs = await database.earlyCommits();
+    return txs.map((tx) => ({ tx, state: "aborted", deadlineMs: parseTxId(tx)!.deadlineMs, branches }));
   }
 
   /** Adds the branches that recovery cannot end. What to do about each goes into its participant's problem. */
@@ -86,7 +96,8 @@ export class Administration {
    */
   async show(tx: TxId): Promise<TxView> {
     await this.checkOwn(tx);
-    return perform(inspectAtDecider(this.participants, tx, systemTimers));
+    const early = (await this.earlyCommitsAt(parseTxId(tx)!.decider!)).find((view) => view.tx === tx);
+    return early ?? perform(inspectAtDecider(this.participants, tx, systemTimers));
   }
 
   /** Aborts a transaction if it is undecided, and ends its branches. @throws Error as {@link show} */
@@ -101,6 +112,11 @@ export class Administration {
    */
   async acknowledge(tx: TxId): Promise<TxView> {
     await this.checkOwn(tx);
+    const decider = await this.participants.get(parseTxId(tx)!.decider!);
+    if (decider?.type === "mariadb" && (await decider.earlyCommits()).includes(tx)) {
+      await decider.forgetEarlyCommit(tx);
+      return this.show(tx);
+    }
     if (await perform(forgetHeuristics(this.participants, tx, systemTimers))) return this.show(tx);
     throw new Error(`${tx} needs no attention, or a participant does not answer`);
   }

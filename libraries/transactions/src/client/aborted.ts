@@ -62,6 +62,12 @@ export function earlyCommit(participant: string, cause: unknown): QuorateError {
   return new QuorateError("participant", text, "unknown", { cause });
 }
 
+/** Returns the error for a rollback that the server could not complete. */
+export function keptWrites(participant: string, cause: unknown): QuorateError {
+  const text = `${participant}: the run has written to a table that does not use InnoDB, so those writes have stayed, while everything else has rolled back: check them, and convert the table`;
+  return new QuorateError("participant", text, "unknown", { cause });
+}
+
 /** Returns the error for a transaction that is used after its work has ended. */
 export function ended(): QuorateError {
   return new QuorateError("refused", `the transaction has ended: await each call within run(); ${HOOK_ADVICE}`);

@@ -28,7 +28,9 @@ import { backgroundTimers, ExpiringTimers, perform } from "../tasks.ts";
 import { within } from "../time.ts";
 import { LostCommit } from "./aborted.ts";
 import { DeadlockDetector } from "./deadlocks.ts";
+import { EarlyCommitLog } from "./early-commits.ts";
 import { KeyTables } from "./key-tables.ts";
+import { LateCommits } from "./late-commits.ts";
 import type { RunCounts, TransactionStats } from "./stats.ts";
 import type { Stop } from "./stop.ts";
 import { type Naming, newTxId, type Transaction } from "./transaction.ts";
@@ -50,6 +52,7 @@ export interface Plan {
 export class Coordinator {
   readonly participants: Connections;
   readonly deadlocks: DeadlockDetector;
+  readonly lateCommits: LateCommits;
   isClosed = false;
   private readonly directory: Directory;
   /**
@@ -67,6 +70,7 @@ export class Coordinator {
     this.directory = directory;
     this.participants = directory.connect(connections, true);
     this.forRecovery = directory.connect(RECOVERY_CONNECTIONS, false);
+    this.lateCommits = new LateCommits(this.participants);
     this.keys = new KeyTables(directory, this.participants);
     const readerOf = async (name: string) => {
       const database = await this.participants.get(name);
@@ -90,7 +94,12 @@ export class Coordinator {
       onFailure: (error, name) => directory.forgetAfter(error, name),
     });
     this.recovery.tick();
-    this.ticker = setInterval(() => this.recovery.tick(), RECOVERY_DEFAULTS.intervalMs / 4).unref();
+    const mariaDbs = directory.databases.filter(({ type }) => type === "mariadb").map(({ name }) => name);
+    const earlyCommits = new EarlyCommitLog(this.forRecovery, mariaDbs, logger);
+    this.ticker = setInterval(() => {
+      this.recovery.tick();
+      earlyCommits.tick();
+    }, RECOVERY_DEFAULTS.intervalMs / 4).unref();
   }
 
   /** What recovery in this process has done and seen. */

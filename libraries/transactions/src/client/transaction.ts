@@ -20,6 +20,7 @@ import { deferred } from "../tasks.ts";
 import { ended, HOOK_ADVICE, type Waiting } from "./aborted.ts";
 import type { Contender } from "./contender.ts";
 import type { DeadlockDetector } from "./deadlocks.ts";
+import type { LateCommits } from "./late-commits.ts";
 import { Waits } from "./waits.ts";
 
 type JobOrm = Job<unknown>["orms"][number];
@@ -104,6 +105,7 @@ export interface AttemptOptions extends Naming {
   readonly limits: BranchLimits;
   readonly contender: Contender;
   readonly deadlocks: DeadlockDetector;
+  readonly lateCommits: LateCommits;
   /** Stops waiting for the work, and fails the attempt. Only the first call counts, and only before the prepares. */
   readonly interrupt: (reason: unknown) => void;
   /** Logs the error of an ORM's own after-commit hook. */
@@ -266,6 +268,11 @@ export class Transaction<T = unknown> {
   noted<Result>(name: string, call: Promise<Result>): Promise<Result> {
     call.catch((error: unknown) => this.noteFailure(name, error, 0));
     return call;
+  }
+
+  /** Waits until the transactions that are already decided have committed in a database. @throws ParticipantError */
+  catchUp(name: string): Promise<void> {
+    return this.options.lateCommits.waitAt(name, this);
   }
 
   checkOpen(): void {

@@ -13,6 +13,9 @@ import { isError } from "@quorate/kernel";
 import type { Callback, Link } from "../participants/link.ts";
 import { scopes, UNWRAP } from "./pools.ts";
 
+/** Holds a statement back. It calls `send` when the statement may go, or with the error that refuses it. */
+export type Hold = (send: (refusal: Error | undefined) => void) => void;
+
 /** What the wrapper does with a statement that the ORM or the application sends on it. */
 export type Route =
   /** The statement does not belong to the branch, and goes to the connection unchanged. */
@@ -21,7 +24,7 @@ export type Route =
   | { readonly type: "answered"; readonly answer: Promise<unknown> }
   | { readonly type: "refused"; readonly error: Error }
   /** The statement is sent with the comment `label` in front, and `onEnd` gets its error or result. */
-  | { readonly type: "watched"; readonly label: string; readonly onEnd: Callback };
+  | { readonly type: "watched"; readonly label: string; readonly onEnd: Callback; readonly hold?: Hold | undefined };
 
 export interface WrapperOwner {
   route(wrapper: ConnectionWrapper, sql: string, isStream: boolean): Route;
@@ -168,12 +171,19 @@ export class ConnectionWrapper {
   ): unknown {
     const { link } = this;
     const query = this.labelled(method, args[0], sql, route.label);
-    return link.call(method, query, typeof args[1] === "function" ? undefined : args[1], (error, result, fields) => {
-      // No later transaction has this label, so the prepared statement would only fill the server's memory.
-      if (method === "execute" && query !== args[0]) link.unprepare(query, args[1]);
+    const onEnd: Callback = (error, result, fields) => {
       route.onEnd(error, result);
       done(error, result, fields);
-    });
+    };
+    const call = (): unknown =>
+      link.call(method, query, typeof args[1] === "function" ? undefined : args[1], (error, result, fields) => {
+        // No later transaction has this label, so the prepared statement would only fill the server's memory.
+        if (method === "execute" && query !== args[0]) link.unprepare(query, args[1]);
+        onEnd(error, result, fields);
+      });
+    if (route.hold === undefined) return call();
+    route.hold((refusal) => (refusal === undefined ? void call() : onEnd(refusal)));
+    return link.driver === "mysql2" ? new EventEmitter() : undefined;
   }
 
   /** Starts a cursor or a stream, which reports through its own events. */
@@ -186,7 +196,9 @@ export class ConnectionWrapper {
     if (route.type !== "watched") return query;
     let failure: unknown;
     const onEnd = this.link.track(() => route.onEnd(failure));
+    const { hold } = route;
     if (driver !== "pg") {
+      if (hold !== undefined) this.link.stall(hold);
       const first = method === "query" ? this.labelled(method, args[0], sql, route.label) : args[0];
       const command: EventEmitter = Object(this.link.pass(method, first, args[1]));
       return command.once(errorMonitor, (error) => ((failure = error), onEnd(null))).once("end", onEnd);
@@ -194,8 +206,10 @@ export class ConnectionWrapper {
     const [cursor, handleError] = [query.cursor ?? query, query.handleError?.bind(query)];
     if (sql !== "" && !cursor.name) cursor.text = route.label + sql;
     query.handleError = (error, connection) => ((failure = error), onEnd(null), handleError?.(error, connection));
-    real.once("drain", onEnd);
-    return this.link.pass(method, ...args);
+    const start = (): unknown => (real.once("drain", onEnd), this.link.pass(method, ...args));
+    if (hold === undefined) return start();
+    hold((refusal) => (refusal === undefined ? void start() : query.handleError!(refusal)));
+    return query;
   }
 
   /** Returns a query's text or options with the label. */

@@ -15,7 +15,7 @@ import type { Database, DatabaseBranch } from "../participants/database-branch.t
 import { type Callback, Link } from "../participants/link.ts";
 import { type BranchLimits, ParticipantError } from "../participants/participant.ts";
 import { deferred } from "../tasks.ts";
-import { ConnectionWrapper, type Route, type WrapperOwner } from "./connection-wrapper.ts";
+import { ConnectionWrapper, type Hold, type Route, type WrapperOwner } from "./connection-wrapper.ts";
 import type { Adapter } from "./orm.ts";
 import { scopes, type WrappedPool } from "./pools.ts";
 
@@ -37,6 +37,7 @@ interface Attempt extends Readonly<Record<"isClosed" | "hasAborted" | "isOver" |
   readonly waits: Waits;
   readonly decided: { readonly promise: Promise<void> };
   addBranch(database: Database, link: Link): DatabaseBranch;
+  catchUp(name: string): Promise<void>;
   noteFailure(name: string, error: unknown, waitedMs: number): void;
   onThrown(error: unknown): void;
   interrupt(reason: unknown): void;
@@ -73,6 +74,12 @@ export class Enlistment implements WrapperOwner {
   private isAnswered = false;
   /** The number of the application's queries that have no result yet, not counting streams. */
   private queries = 0;
+  /** The number of the application's open streams. Each row that they deliver may come with a lock. */
+  private streams = 0;
+  /** Whether a later database has answered a statement since this one last began to catch up (see late-commits.ts). */
+  private mayBeBehind = false;
+  /** While it is set, statements are held back. It resolves to the error that has failed the attempt, if any. */
+  private catchingUp: Promise<Error | undefined> | undefined;
   /** The `SET TRANSACTION` statements that the ORM has sent before its `BEGIN`. */
   private preamble = "";
   private onVote: (() => void) | undefined;
@@ -141,10 +148,17 @@ export class Enlistment implements WrapperOwner {
     if (this.isAnswered && isFromOrm && !wrapper.isReleased && branch.isReusable) return PLAIN;
     const end = END.exec(sql);
     if (end !== null) return { type: "answered", answer: this.end(branch, end[1] !== undefined, isFromOrm) };
-    const error = this.state !== "active" || tx.isClosed || wrapper.isReleased ? ended() : branch.checkStatement(sql);
-    if (error === undefined) return { type: "watched", label: tx.waits.label, onEnd: this.watch(branch, isStream) };
-    this.isCutShort = true;
-    return { type: "refused", error };
+    const check = (): Error | undefined => {
+      const error = this.state !== "active" || tx.isClosed || wrapper.isReleased ? ended() : branch.checkStatement(sql);
+      this.isCutShort ||= error !== undefined;
+      return error;
+    };
+    const error = check();
+    if (error !== undefined) return { type: "refused", error };
+    const caughtUp = this.catchUp();
+    // A held statement is checked again right before it is sent, because after a rollback it would commit alone.
+    const hold: Hold | undefined = caughtUp && ((send) => void caughtUp.then((failure) => send(check() ?? failure)));
+    return { type: "watched", label: tx.waits.label, onEnd: this.watch(branch, isStream), hold };
   }
 
   onError(error: unknown): void {
@@ -231,14 +245,35 @@ export class Enlistment implements WrapperOwner {
     return tx.decided.promise;
   }
 
+  /** Returns what the next statement has to wait for, if the run may have taken a lock in a later database. */
+  private catchUp(): Promise<Error | undefined> | undefined {
+    const { tx } = this;
+    const hasLaterStream = tx.enlistments.findLastIndex(({ streams }) => streams > 0) > tx.enlistments.indexOf(this);
+    if (!this.mayBeBehind && !hasLaterStream) return this.catchingUp;
+    this.mayBeBehind = false;
+    // Wait for the previous one too, so that the statements keep their order.
+    const catchingUp = Promise.all([this.catchingUp, tx.catchUp(this.name)]).then(
+      ([failure]) => failure,
+      (error: unknown) => (this.onError(error), this.failWith(error)),
+    );
+    void catchingUp.then((failure) => this.catchingUp === catchingUp && !failure && (this.catchingUp = undefined));
+    return (this.catchingUp = catchingUp);
+  }
+
   /** Notes that one of the application's statements begins, and returns the function to call at its end. */
   private watch(branch: DatabaseBranch, isStream: boolean): Callback {
     const { tx, name } = this;
     const startMs = performance.now();
-    if (!isStream) this.queries++;
+    if (isStream) this.streams++;
+    else this.queries++;
     tx.waits.start(this.database, branch, startMs);
     return (error, result) => {
-      if (!isStream) this.queries--;
+      if (isStream) this.streams--;
+      else this.queries--;
+      for (const earlier of tx.enlistments) {
+        if (earlier === this) break;
+        earlier.mayBeBehind = true;
+      }
       tx.waits.end(branch);
       branch.onResult(error, result);
       if (error && !tx.isClosed) tx.noteFailure(name, error, performance.now() - startMs);

@@ -78,6 +78,8 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
    * Whether one of the application's statements has ended the transaction, and so may have committed a part of the run.
    */
   mayHaveCommitted = false;
+  /** Whether the rollback has left writes behind, because their table has no transactions. */
+  hasKeptWrites = false;
   /**
    * Asks the server whether one of the application's statements has committed a part of the run. It is set only while
    * that is possible and the branch's own connection has not ruled it out. Call it after the rollback.

@@ -18,6 +18,8 @@ interface DriverConnection extends EventEmitter {
   readonly pipeline?: boolean;
   getTransactionStatus?(): string | null;
   readonly stream?: Duplex;
+  pause?(): void;
+  resume?(): void;
   unprepare?(query: unknown): void;
   _resolveNamedPlaceholders?(query: object): void;
   readonly __tests?: { getSocket(): Duplex | undefined };
@@ -118,6 +120,19 @@ export class Link {
     // In its pipeline mode, `pg` accepts only its own class of query.
     const results = [await this.send(sql)].flat() as { rows: Record<string, string>[] }[];
     return results.flatMap(({ rows }) => rows.map((row) => Object.values(row)));
+  }
+
+  /**
+   * Keeps `mysql2` from sending further commands until `hold` calls back. A stream of that driver cannot be created
+   * without joining its queue, so we put a statement in front of it, and leave that statement's answer unread. After a
+   * refusal, only closing the connection keeps the stream from being sent.
+   */
+  stall(hold: (send: (refusal: Error | undefined) => void) => void): void {
+    const { real } = this;
+    const held = new Promise<Error | undefined>(hold);
+    this.call("query", "DO 0", undefined, () => {});
+    real.pause!();
+    void held.then((refusal) => (refusal === undefined ? real.resume!() : this.destroy()));
   }
 
   /** Closes the statement that `mysql2` has prepared for a call of `execute`. */

@@ -46,6 +46,11 @@ const IN_TRANSACTION = 1;
 /** Each branch holds a user lock that is named after its session, so that others can wait for it. */
 const OWN_LOCK = "concat('quorate ', connection_id())";
 
+/** The keys of witness rows begin with this, so that those which were committed early form one range. */
+export const WITNESS = "early.";
+/** The warning with which a rollback reports changes that it could not undo. */
+const INCOMPLETE_ROLLBACK = "1196";
+
 /** What a branch must know about its connection. */
 export interface MariaDbSession {
   readonly isMariaDb: boolean;
@@ -69,6 +74,8 @@ interface MariaDbBranchOptions extends BranchOptions, MariaDbSession {
   /** Reads, on another connection, whether a row of our table `branches` is committed. */
   readonly hasRow: (branch: string) => Promise<boolean>;
   readonly waits: WaitReader;
+  /** Is called when a rollback has shown that a table of another engine than InnoDB has appeared. */
+  readonly onOtherEngine: () => void;
 }
 
 export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
@@ -84,7 +91,7 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
   private readonly sessionLock = randomUUID();
   /** Recovery never looks for a deciding branch, so its name is random, and cannot be in use. */
   private xid = xid(this.decides ? this.sessionLock : this.options.tx, this.options.participant);
-  /** The key of the witness row, if there is one. A row that was committed early is swept like any refusal. */
+  /** The key of the witness row, if there is one. A row that was committed early stays until it is acknowledged. */
   private witness: string | undefined;
   /** The statement that takes back our settings and user locks. */
   private restore = `SET @quorate = RELEASE_LOCK('${this.sessionLock}'), @quorate = RELEASE_LOCK(${OWN_LOCK})`;
@@ -243,13 +250,12 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
   protected async finish(outcome: Outcome): Promise<void> {
     const { link, tx, participant, schema, isMariaDb } = this.options;
     if (!this.isPrepared) return this.rollBack();
-    const isCommit = outcome === "committed";
     const end = `${endOf(outcome)} ${this.xid}`;
+    if (outcome === "aborted") return this.undo(end);
     // A MariaDB session that has lost its branch answers OK and commits nothing. Only the marker row shows that.
     const check = `IF NOT EXISTS (SELECT 1 FROM ${schema}.branches WHERE branch = '${branchId(tx, participant)}') THEN
       SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'the server answered OK and committed nothing'; END IF`;
-    for (const request of this.together(end, ...(isCommit && isMariaDb ? [check] : []), this.restore))
-      await link.send(request);
+    for (const request of this.together(end, ...(isMariaDb ? [check] : []), this.restore)) await link.send(request);
   }
 
   protected cancel(): Promise<void> {
@@ -258,7 +264,7 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
 
   /** @param set - The statement that makes the branch's settings. */
   private async beginOrdinary(set: string): Promise<void> {
-    const witness = `${this.options.tx}.${this.sessionLock}`;
+    const witness = WITNESS + branchId(this.options.tx, this.participant);
     const start = [set, "START TRANSACTION", "SAVEPOINT quorate_branch", this.marking("refused", [witness])];
     try {
       for (const request of this.together(...start)) await this.activeLink().send(request);
@@ -284,7 +290,17 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
     }
     // `XA END` fails if the server chose the branch as a deadlock victim. The branch then only needs its rollback.
     if (!this.isOrdinary) await link.send(`XA END ${this.xid}`).catch(() => {});
-    await link.send(this.isOrdinary ? `ROLLBACK ${NO_CHAIN}` : `XA ROLLBACK ${this.xid}`);
+    await this.undo(this.isOrdinary ? `ROLLBACK ${NO_CHAIN}` : `XA ROLLBACK ${this.xid}`);
+  }
+
+  /** Sends a rollback, notes whether the server has kept some writes, and restores the session. */
+  private async undo(rollback: string): Promise<void> {
+    const { link } = this;
+    const { warningStatus = 0 } = Object(await link.send(rollback));
+    if (warningStatus > 0 && (await link.rows("SHOW WARNINGS")).some(([, code]) => code === INCOMPLETE_ROLLBACK)) {
+      this.hasKeptWrites = true;
+      this.options.onOtherEngine();
+    }
     await link.send(this.restore);
   }
 

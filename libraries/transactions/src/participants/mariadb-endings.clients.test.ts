@@ -6,6 +6,7 @@ import { test, type TestContext } from "node:test";
 import { until } from "@quorate/testkit/wait";
 import mysql from "mysql2/promise";
 
+import { Administration } from "../administration.ts";
 import { addressOf, PooledClient, query, send, type Stock } from "../enlist/pools.fixture.ts";
 import { newId, newTx } from "../observer.fixture.ts";
 import { collecting } from "../services.fixture.ts";
@@ -192,6 +193,52 @@ test("if the server crashes after an implicit commit, a retry waits for its answ
   await until("the other is logged", () => lines.some(({ err }) => EARLY.message.test(Object(err).message)));
   await until("the dead connections are gone", () => participant.inDoubt());
 });
+
+test("an implicit commit whose process has died is logged by the next one, and listed until it is acknowledged", async (t) => {
+  await use(...LOG);
+  const administration = new Administration({ stock: addressOf(server) });
+  t.after(() => administration.close());
+  await admin.query("DELETE FROM quorate_bank.branches");
+  let id = "";
+  const work = transactions.run(async (tx) => {
+    id = `${tx.id}.stock`;
+    await tx.stock.query(LAMP);
+    await tx.stock.query("TRUNCATE other");
+  }, PATIENT);
+  // The rows are the same as if this process had not lived to see the error.
+  await assert.rejects(work, EARLY);
+  const listed = async () => (await administration.list()).transactions.map(({ tx, branches }) => [tx, branches]);
+  assert.deepEqual(await listed(), [[id, [{ participant: "stock", state: "contrary" }]]]);
+  const lines: { tx?: string; err?: unknown }[] = [];
+  const next = new PooledClient<Stock>({ stock: addressOf(server) }, { logger: collecting(lines) });
+  t.after(() => next.close());
+  await until("it is logged", () => lines.some(({ tx, err }) => tx === id && EARLY.message.test(Object(err).message)));
+  await administration.acknowledge(id);
+  assert.deepEqual(await listed(), []);
+});
+
+for (const [kind, own] of Object.entries({ "an ordinary": LOG, "an XA": NO_LOG, "a prepared": NO_LOG }))
+  test(`the rollback of ${kind} transaction reports a write to a MyISAM table that was created later`, async (t) => {
+    await use(...own);
+    await admin.query("CREATE DATABASE IF NOT EXISTS last");
+    await admin.query("GRANT ALL ON last.* TO bank");
+    await admin.query("CREATE TABLE IF NOT EXISTS last.other (id int)");
+    const client = kind === "a prepared" ? withStockFirst(t) : new PooledClient({ stock: addressOf(server) });
+    t.after(() => client.close());
+    const abort = (sql: string) =>
+      client.run(async (tx) => {
+        await query(tx, "stock", sql);
+        if (kind !== "a prepared") throw new RangeError("sold out");
+        // A refusal's row makes the decision fail, after the other branch has been prepared.
+        await admin.query(`INSERT INTO quorate_last.branches (branch, state) VALUES ('${tx.id}.last', 'refused')`);
+      }, PATIENT);
+    await assert.rejects(abort(LAMP), (error) => Object(error).outcome !== "unknown");
+    await admin.query("CREATE TABLE late (id int) ENGINE=MyISAM");
+    t.after(() => admin.query("DROP TABLE late"));
+    await assert.rejects(abort("INSERT INTO late VALUES (1)"), { outcome: "unknown", message: /^stock: .*InnoDB/ });
+    assert.equal((await rows("SELECT * FROM late")).length, 1);
+    await assert.rejects(abort("SELECT 1"), { outcome: "never", message: /the table late is a table of MyISAM/ });
+  });
 
 test("with a binary log, a run leaves only its decision, and may be read-only", async () => {
   await use(...LOG);

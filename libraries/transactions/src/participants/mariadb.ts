@@ -24,7 +24,7 @@ import { within } from "../time.ts";
 import { beginOwn, type Database } from "./database-branch.ts";
 import { checkIdentity, otherPool } from "./identity.ts";
 import { Link } from "./link.ts";
-import { endOf, MariaDbBranch, type MariaDbSession, seconds, xid } from "./mariadb-branch.ts";
+import { endOf, MariaDbBranch, type MariaDbSession, seconds, WITNESS, xid } from "./mariadb-branch.ts";
 import { cancelInMariaDb } from "./mariadb-cancel.ts";
 import { MariaDbWaits } from "./mariadb-locks.ts";
 import { OldMarkers } from "./old-markers.ts";
@@ -267,6 +267,18 @@ export class MariaDbParticipant implements Participant, Database {
     throw new ParticipantError(this.name, reason);
   }
 
+  /** Returns some of the transactions of which a statement has committed a part here (see mariadb-branch.ts). */
+  async earlyCommits(): Promise<readonly TxId[]> {
+    const text = `${LIMITED_SELECT} branch FROM ${this.branches} WHERE branch LIKE ? ORDER BY branch DESC LIMIT 100`;
+    const rows = await this.quickRows(text, [`${WITNESS}%.${this.name}`]);
+    return rows.map((row) => String(row["branch"]).slice(WITNESS.length));
+  }
+
+  /** Takes a transaction off the list of {@link earlyCommits}. */
+  forgetEarlyCommit(tx: TxId): Promise<void> {
+    return this.remove("branches", "branch", [WITNESS + tx]);
+  }
+
   markers(olderThanMs: number): Promise<readonly TxId[]> {
     return this.oldMarkers.oldestFollowing(olderThanMs);
   }
@@ -344,9 +356,9 @@ export class MariaDbParticipant implements Participant, Database {
   }
 
   async admit(link: Link, limitMs: number): Promise<void> {
-    if (this.admitted.has(link.session)) return;
     if (link.driver === "pg") throw otherPool(this.name);
     if (!this.isChecked) await this.checkEngines();
+    if (this.admitted.has(link.session)) return;
     this.admitted.set(link.session, await within(performance.now() + limitMs, this.describe(link)));
   }
 
@@ -355,7 +367,8 @@ export class MariaDbParticipant implements Participant, Database {
     const [session, explain] = [this.admitted.get(link.session)!, (error: unknown) => this.explain(error)];
     const hasRow = async (branch: string) =>
       (await this.quickRows(`${LIMITED_SELECT} 1 FROM ${this.branches} WHERE branch = ?`, [branch])).length > 0;
-    const options = { link, tx, participant, schema, limits, explain, cancelSession, hasRow, waits };
+    const onOtherEngine = (): void => void (this.isChecked = false);
+    const options = { link, tx, participant, schema, limits, explain, cancelSession, hasRow, waits, onOtherEngine };
     return new MariaDbBranch({ ...options, ...session });
   }
 

@@ -128,6 +128,15 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
     return this.activeLink().send(sql, values);
   }
 
+  /**
+   * Waits on this branch's own connection until all branches that are prepared now have ended. Each has inserted a
+   * marker row, and so holds a lock on that table. None of these statements takes the transaction's snapshot.
+   */
+  async waitForPrepared(): Promise<void> {
+    const lock = `${AS_LOGIN}; LOCK TABLE quorate_tx.branches IN SHARE MODE`;
+    await this.unlessFailed(`SAVEPOINT quorate_wait; ${lock}; ROLLBACK TO quorate_wait; RELEASE quorate_wait`);
+  }
+
   async claim(): Promise<void> {
     await this.unlessFailed(this.takeClaim);
   }

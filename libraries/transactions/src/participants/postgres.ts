@@ -117,8 +117,9 @@ export class PostgresParticipant implements Participant, Database {
   private readonly admitted = new WeakMap<object, PostgresSession>();
   /** The roles whose prepared transactions our own user can end. */
   private readonly owners = new Set<string>();
-  /** Logs {@link SHARED_POOL}, and is undefined once it has. */
-  private warn: ParticipantOptions["warn"];
+  /** Whether our own connections queue in a pooler behind the application's, which may all be waiting for locks. */
+  sharesPool = false;
+  private readonly warn: ParticipantOptions["warn"];
   private readonly onListed: ParticipantOptions["onListed"];
 
   constructor(options: ParticipantOptions) {
@@ -329,12 +330,12 @@ export class PostgresParticipant implements Participant, Database {
    * Warns if our own connections get the same pool as this one. A pooler has a pool for each database name and user.
    */
   private checkPool({ real }: Link): void {
-    if (this.warn === undefined) return;
+    if (this.sharesPool) return;
     // This client never connects. It only resolves our address as the driver does, with all defaults.
     const own = new pg.Client(this.url);
     if (["host", "port", "database", "user"].some((key) => Reflect.get(real, key) !== Reflect.get(own, key))) return;
-    this.warn(SHARED_POOL);
-    this.warn = undefined;
+    this.sharesPool = true;
+    this.warn?.(SHARED_POOL);
   }
 
   private async checkOwner(role: string): Promise<void> {

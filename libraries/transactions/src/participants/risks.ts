@@ -25,12 +25,8 @@ export type Exposure = Readonly<Record<ParticipantRisk, boolean>>;
 export const MARIADB_VARIABLES = `SHOW VARIABLES WHERE Variable_name LIKE 'rpl_semi_sync%' OR Variable_name IN (
   'innodb_flush_log_at_trx_commit', 'innodb_snapshot_isolation', 'log_bin', 'sync_binlog', 'version', 'wsrep_on')`;
 
-/**
- * Listing the database last is no remedy for a program that needs these locks, because the last database commits first,
- * and so frees all its locks before the others' changes appear.
- */
 const EARLY_UNLOCK =
-  "a MariaDB that is not last frees its shared locks and gap locks before the later databases commit, so another run can act on what they were guarding: if its locks need to guard only its own rows, list it last in participants; if they must guard other databases, keep its place, and take them with FOR UPDATE on rows that exist";
+  "a MariaDB that is not last frees its shared locks and gap locks before the later databases commit, so another run can act on what they were guarding: list it last in participants, or take only locks that it keeps, with FOR UPDATE on rows that exist";
 /**
  * The binary log gets an XA branch's rows at its prepare, and its outcome later. Most change feeds ignore that outcome,
  * and a dump that begins in between has the rows neither in itself nor in the log after it.
