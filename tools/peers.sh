@@ -21,6 +21,7 @@ declare -A recipes=(
   [deno]="from_npm deno@2.9.11"
   [editor]="from_project ../examples/editor $(git hash-object examples/editor/package.json)"
   [etcd]="from_debian_suite forky etcd-server etcd-client"
+  [etcd3]="from_npm etcd3@1.1.2" # For bench/.
   [etcd-load]="etcd_load_from_source trixie $(git hash-object tests/go/etcd_load.go)" # For the table of faults.
   [etcd-tests]="etcd_tests_from_source bookworm"
   [faketime]="from_debian_suite bookworm libfaketime" # Sets the clock of a database server.
@@ -61,6 +62,7 @@ declare -A recipes=(
   [redis-adapter]="from_npm @socket.io/redis-adapter@8.3.0 ioredis@6 socket.io-adapter@2.5.9"
   [redlock]="from_npm ioredis@6 redlock@5.0.0-beta.2" # For bench/. This is newer than the tag `latest`.
   [services]="services_from_project $(git hash-object tests/services/{package.json,schema.prisma} | xargs)" # For simulate.
+  [slow-machine]="slow_machine_from_source $(git hash-object bench/slow-machine/main.c)" # For bench/.
   [solidity]="from_project solidity $(git hash-object tests/solidity/package.json)"
   [spark]="jars_from_conda pyspark=4.1.2 pyspark/jars"
   [sqlite]="from_npm better-sqlite3@13"
@@ -75,7 +77,7 @@ while read -r commit; do recipes[release-${commit:0:8}]="from_release $commit"; 
 
 # These peers are installed only when named explicitly. The tests that need them do so.
 on_request=(debian-host etcd-load etcd-tests flink hashicorp-{raft,serf} kubernetes-tests nextjs spark trivy zookeeper-3.4)
-on_request+=({mariadb,mysql,postgres}-{oldest,newest} graphile-worker postgres-14 verrou)
+on_request+=({mariadb,mysql,postgres}-{oldest,newest} etcd3 graphile-worker postgres-14 slow-machine verrou)
 
 debian_packages=(
   chromium-headless-shell clickhouse-server iproute2 openssl procps serf
@@ -214,6 +216,12 @@ hashicorp_serf_from_source() {
   run_go build -o serf github.com/hashicorp/serf/cmd/serf
   run_go build -o members "$root/bench/hashicorp-serf/main.go"
   rm -r apt usr
+}
+
+# Builds bench/slow-machine. The argument is unused: it forces a rebuild when the source changes.
+slow_machine_from_source() {
+  command -v cc >/dev/null || fail "a C compiler is needed to build bench/slow-machine: install gcc and libc6-dev"
+  cc -O2 -Wall -o slow-machine "$root/bench/slow-machine/main.c"
 }
 
 # Builds tests/go/etcd_load.go with etcd's Go client. The second argument forces a rebuild when the source changes.

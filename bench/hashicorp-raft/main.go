@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"io/ioutil"
+	"net"
+	"net/rpc"
 	"os"
 	"path/filepath"
 	"strings"
@@ -66,19 +68,21 @@ func main() {
 	check(json.Unmarshal([]byte(os.Args[3]), &members))
 	machine := &store{values: map[string]string{}}
 	node := open(name, directory, members, machine)
+	forwarder := serveForwarding(node, members[name])
 	for node.Leader() == "" {
 		time.Sleep(10 * time.Millisecond)
 	}
 	fmt.Println("ready")
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		var callers, total int64
+		start := time.Now()
 		if _, err := fmt.Sscanf(lines.Text(), "load %d %d", &callers, &total); err == nil {
-			load(node, callers, total)
+			load(forwarder, callers, total)
 		}
 		var usage syscall.Rusage
 		check(syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
-		fmt.Printf("{\"isLeader\":%t,\"applied\":%d,\"cpuUs\":%d}\n", node.State() == raft.Leader,
-			atomic.LoadInt64(&machine.applied), (usage.Utime.Nano()+usage.Stime.Nano())/1000)
+		fmt.Printf("{\"isLeader\":%t,\"applied\":%d,\"cpuUs\":%d,\"loadUs\":%d}\n", node.State() == raft.Leader,
+			atomic.LoadInt64(&machine.applied), (usage.Utime.Nano()+usage.Stime.Nano())/1000, time.Since(start).Microseconds())
 	}
 }
 
@@ -107,8 +111,54 @@ func open(name, directory string, members map[string]string, machine raft.FSM) *
 	return node
 }
 
+// hashicorp/raft accepts commands only at the leader, so an application has to forward them. This one uses net/rpc, as
+// Consul does. A follower does not wait until it has applied the command itself, whereas `open` does.
+type Forwarder struct {
+	node    *raft.Raft
+	clients map[raft.ServerAddress]*rpc.Client
+}
+
+// Returns where the member with this Raft address accepts forwarded commands: a 1 goes in front of its port.
+func forwardingAddress(address string) string {
+	return strings.Replace(address, ":", ":1", 1)
+}
+
+func serveForwarding(node *raft.Raft, address string) *Forwarder {
+	forwarder := &Forwarder{node, map[raft.ServerAddress]*rpc.Client{}}
+	check(rpc.Register(forwarder))
+	listener, err := net.Listen("tcp", forwardingAddress(address))
+	check(err)
+	go rpc.Accept(listener)
+	return forwarder
+}
+
+func (f *Forwarder) Apply(data []byte, result *int) error {
+	future := f.node.Apply(data, 10*time.Second)
+	if err := future.Error(); err != nil {
+		return err
+	}
+	*result = future.Response().(int)
+	return nil
+}
+
+// Returns a function that executes a command at the current leader.
+func (f *Forwarder) toLeader() func(data []byte, result *int) error {
+	if f.node.State() == raft.Leader {
+		return f.Apply
+	}
+	leader := f.node.Leader()
+	if f.clients[leader] == nil {
+		client, err := rpc.Dial("tcp", forwardingAddress(string(leader)))
+		check(err)
+		f.clients[leader] = client
+	}
+	client := f.clients[leader]
+	return func(data []byte, result *int) error { return client.Call("Forwarder.Apply", data, result) }
+}
+
 // Executes `total` commands, from callers that each wait for their last result.
-func load(node *raft.Raft, callers, total int64) {
+func load(forwarder *Forwarder, callers, total int64) {
+	apply := forwarder.toLeader()
 	value := strings.Repeat("v", 64)
 	var started int64
 	var group sync.WaitGroup
@@ -119,7 +169,7 @@ func load(node *raft.Raft, callers, total int64) {
 			for n := atomic.AddInt64(&started, 1); n <= total; n = atomic.AddInt64(&started, 1) {
 				data, err := json.Marshal(command{Key: fmt.Sprint("key-", n%1000), Value: value})
 				check(err)
-				check(node.Apply(data, 10*time.Second).Error())
+				check(apply(data, new(int)))
 			}
 		}()
 	}

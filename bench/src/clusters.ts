@@ -39,6 +39,11 @@ export function nextPortBase(): number {
   return (lastPortBase += 200);
 }
 
+/** Returns the `host:port` of each member's etcd API. */
+export function addressesOf({ ports }: Cluster): readonly string[] {
+  return ports.map((port) => `${HOST}:${port}`);
+}
+
 export function hasEtcd(): boolean {
   return hasPeer("etcd");
 }
@@ -74,9 +79,9 @@ export function clusterOf(nodes: Nodes, title: string): Cluster {
   };
 }
 
-export function startEtcd(): Cluster {
+export function startEtcd(members = 3): Cluster {
   const flags = ["--log-level", "error"];
-  const etcd = new EtcdCluster({ members: 3, flags, host: HOST, portBase: nextPortBase() });
+  const etcd = new EtcdCluster({ members, flags, host: HOST, portBase: nextPortBase() });
   for (const name of etcd.names) etcd.launch(name);
   const urls = etcd.names.map((name) => `http://${etcd.endpoint(name)}`);
   return {

@@ -1,7 +1,19 @@
 /** Turns the results of repeated rounds into a median with a range, and decides which of two systems has won. */
 
 /** A higher value is better for a rate ("/s"). All other units are costs, for which a lower value is better. */
-export type Unit = "/s" | "µs" | "ms" | "s" | "%" | "bytes" | "MB" | "requests" | "statements" | "moves" | "seeds";
+export type Unit =
+  | "/s"
+  | "µs"
+  | "ms"
+  | "s"
+  | "%"
+  | "bytes"
+  | "MB"
+  | "requests"
+  | "statements"
+  | "moves"
+  | "seeds"
+  | "round trips";
 
 /** One quantity, measured for Quorate and for another system. Each list has one value for each round. */
 export interface Rounds {

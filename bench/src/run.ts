@@ -23,6 +23,7 @@ function read() {
       options: {
         help: { type: "boolean", short: "h" },
         json: { type: "boolean" },
+        network: { type: "boolean" },
         quick: { type: "boolean" },
         write: { type: "boolean" },
         formatting: { type: "boolean" },

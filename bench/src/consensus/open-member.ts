@@ -33,9 +33,11 @@ console.log("ready");
 
 for await (const line of createInterface({ input: process.stdin })) {
   const [word, callers, commands] = line.split(" ");
+  const startMs = performance.now();
   if (word === "load") await load(Number(callers), Number(commands));
+  const loadUs = 1000 * (performance.now() - startMs);
   const { user, system } = process.cpuUsage();
-  console.log(JSON.stringify({ isLeader: replica.isLeader, applied: replica.position, cpuUs: user + system }));
+  console.log(JSON.stringify({ isLeader: replica.isLeader, applied: replica.position, cpuUs: user + system, loadUs }));
 }
 await replica.close();
 

@@ -1,9 +1,10 @@
-/** Measures puts and linearizable gets of the etcd API at a cluster's leader. */
+/** Measures puts and linearizable gets of the etcd API at a cluster's leader, or at all of its members. */
 
 import { type Cluster, cpuSeconds, HOST } from "../clusters.ts";
+import { spread } from "../network/spread.ts";
 import { percentile } from "../report.ts";
 import { putRequest, rangeRequest } from "./etcd-requests.ts";
-import { type LoadResult, runLoad } from "./h2-load.ts";
+import { type LoadOptions, type LoadResult, runLoad } from "./h2-load.ts";
 
 const VALUE_BYTES = 256;
 
@@ -25,19 +26,20 @@ const OPERATIONS: Readonly<Record<Operation, { readonly path: string; readonly r
   get: { path: "/etcdserverpb.KV/Range", request: rangeRequest("bench-key-000001") },
 };
 
-/** Runs a load on the leader for some time. */
+/** Runs a load for some time, on the leader or spread over all members. */
 export async function measure(
   cluster: Cluster,
   operation: Operation,
   clients: number,
   durationMs: number,
+  where: "leader" | "spread" = "leader",
 ): Promise<Measured> {
   const port = cluster.ports[await cluster.leader()];
   const before = cpuSeconds(cluster.pids());
   const syncsBefore = await cluster.syncs();
   const { path, request } = OPERATIONS[operation];
   const load = { host: HOST, port: port!, path, request, clients, durationMs };
-  const result: LoadResult = await runLoad(load);
+  const result = where === "leader" ? await runLoad(load) : await runSpread(cluster.ports, load);
   const syncs = (await cluster.syncs()) - syncsBefore;
   const cpu = cpuSeconds(cluster.pids()) - before;
   // Count only successful calls, because a store that has reached its quota rejects puts much faster than it executes
@@ -50,6 +52,21 @@ export async function measure(
     p99: percentile(result.latencies, 0.99),
     syncsPerCall: syncs / result.calls,
     errors: result.errors,
+  };
+}
+
+async function runSpread(ports: readonly number[], load: LoadOptions): Promise<LoadResult> {
+  const isInTurns = load.clients === 1;
+  const durationMs = isInTurns ? load.durationMs / ports.length : load.durationMs;
+  const results = await spread(ports.length, load.clients, ({ member, clients }) =>
+    runLoad({ ...load, port: ports[member]!, clients, durationMs }),
+  );
+  const sum = (key: "calls" | "errors" | "seconds"): number => results.reduce((total, each) => total + each[key], 0);
+  return {
+    calls: sum("calls"),
+    errors: sum("errors"),
+    seconds: isInTurns ? sum("seconds") : sum("seconds") / results.length,
+    latencies: Float64Array.from(results.flatMap(({ latencies }) => [...latencies])),
   };
 }
 

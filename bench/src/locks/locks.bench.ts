@@ -1,11 +1,14 @@
 /**
- * Measures `q.lock` as an application calls it, from the packed package, beside Redlock. Each system has three servers
- * that sync every write. The systems are warmed up, and then take turns.
+ * Measures `q.lock` as an application calls it, from the packed package, beside Redlock and beside the `etcd3`
+ * package's lock on a real etcd. Each system has three servers that sync every write. The systems are warmed up, and
+ * then take turns.
  *
- *     npm run bench -w bench -- locks [--beside DIR] [--quick]
+ *     npm run bench -w bench -- locks [--beside DIR] [--quick] [--network]
  *
- * It needs `npm run peers -- redis redlock`. `--beside` adds the client and the servers of another checkout, and
- * `--quick` leaves out the puts. `QUORATE_BENCH_MS` is the length of a round (1,500).
+ * It needs `npm run peers -- redis redlock etcd etcd3`. `--beside` adds the client and the servers of another checkout,
+ * and `--quick` leaves out the puts. `--network` adds a round trip of 2 ms and a flush of 1 ms, and needs root. It
+ * takes the package from the checkout's build, because npm's registry is out of reach. `QUORATE_BENCH_MS` is the length
+ * of a round (1,500).
  */
 
 import { execFileSync } from "node:child_process";
@@ -18,7 +21,8 @@ import { Program } from "@quorate/testkit/programs";
 import { connect } from "quorate";
 
 import { OTHER_CHECKOUT } from "../beside.ts";
-import { HOST, nextPortBase, startQuorate } from "../clusters.ts";
+import { addressesOf, HOST, nextPortBase, startEtcd, startQuorate } from "../clusters.ts";
+import { enterNetwork, HAS_NETWORK, rowName, verified } from "../network/network.ts";
 import { install, ROOT } from "../package/installed.ts";
 import { counted, OURS, Samples, setting } from "../samples.ts";
 import type { Load } from "./callers.ts";
@@ -29,27 +33,37 @@ const ms = setting("MS", 1500);
 const KEYS = 100_000;
 const IS_QUICK = process.argv.includes("--quick");
 
+if (HAS_NETWORK) await enterNetwork();
 const samples = new Samples();
 const scratch = mkdtempSync(path.join(tmpdir(), "quorate-bench-"));
 const cleanups: (() => unknown)[] = [];
 
-function untilEnd(system: System): System {
+/** Checks a system whose servers have these process ids, and keeps it until the benchmark ends. */
+async function untilEnd(system: System, pids: readonly number[]): Promise<System> {
   cleanups.push(system.stop);
+  await verified(system.name, pids, () => system.run({ call: "lock", callers: 3, ms }));
   return system;
 }
 
 async function quorate(name: string, checkout: string): Promise<System> {
-  const project = path.join(scratch, name);
-  install(checkout, project);
+  const project = HAS_NETWORK ? checkout : path.join(scratch, name);
+  if (!HAS_NETWORK) install(checkout, project);
   const cluster = startQuorate({}, checkout);
   cleanups.push(() => cluster.stop());
   await cluster.ready;
-  const addresses = cluster.ports.map((port) => `${HOST}:${port}`);
-  return untilEnd(startCallers(name, "quorate", project, addresses));
+  return untilEnd(startCallers(name, "quorate", project, addressesOf(cluster)), cluster.pids());
+}
+
+async function etcd3(): Promise<System> {
+  const cluster = startEtcd();
+  cleanups.push(() => cluster.stop());
+  await cluster.leader();
+  return untilEnd(startCallers("etcd3", "etcd3", peerFile("etcd3", "."), addressesOf(cluster)), cluster.pids());
 }
 
 async function redlock(): Promise<System> {
   const first = nextPortBase();
+  const pids: number[] = [];
   const starting = [first, first + 1, first + 2].map(async (port) => {
     const directory = path.join(scratch, `redis-${port}`);
     mkdirSync(directory);
@@ -57,14 +71,16 @@ async function redlock(): Promise<System> {
     const synced = ["--appendonly", "yes", "--appendfsync", "always"];
     const server = new Program(peerFile("redis", "env/bin/redis-server"), [...flags, ...synced]);
     cleanups.push(() => server.killed());
+    pids.push(server.pid);
     await server.prints(/Ready to accept connections/);
     return `${HOST}:${port}`;
   });
-  return untilEnd(startCallers("Redlock", "redlock", peerFile("redlock", "."), await Promise.all(starting)));
+  return untilEnd(startCallers("Redlock", "redlock", peerFile("redlock", "."), await Promise.all(starting)), pids);
 }
 
 /** Runs a load on each system in turn. */
-async function compare(who: string, systems: readonly System[], load: Omit<Load, "ms">): Promise<void> {
+async function compare(callers: string, systems: readonly System[], load: Omit<Load, "ms">): Promise<void> {
+  const who = rowName(callers);
   for (let round = 0; round < ROUNDS; round++) {
     for (const { name, run } of systems) {
       const { perSecond, clientUs, longestMs } = await run({ ...load, ms });
@@ -96,8 +112,8 @@ function fillRedis({ addresses }: System): void {
 try {
   const ours = await quorate(OURS, ROOT);
   const checkouts = OTHER_CHECKOUT === undefined ? [ours] : [ours, await quorate("beside", OTHER_CHECKOUT)];
-  const peer = await redlock();
-  const all = [...checkouts, peer];
+  const [redis, etcd] = [await redlock(), await etcd3()];
+  const all = [...checkouts, redis, etcd];
   // Node optimises a function only after thousands of calls, so our servers and our client need about half a minute to
   // reach their speed.
   for (const system of all) {
@@ -112,9 +128,11 @@ try {
   if (!IS_QUICK) {
     for (const callers of [1, 64]) await compare(counted(callers, "caller"), checkouts, { call: "put", callers });
   }
-  for (const system of checkouts) await fill(system);
-  fillRedis(peer);
-  await compare(`one caller, beside ${counted(KEYS, "key")}`, all, { call: "lock", callers: 1, name: "invoices" });
+  if (!HAS_NETWORK) {
+    for (const system of [...checkouts, etcd]) await fill(system);
+    fillRedis(redis);
+    await compare(`one caller, beside ${counted(KEYS, "key")}`, all, { call: "lock", callers: 1, name: "invoices" });
+  }
   samples.print("locks taken and released, three servers, synced writes");
 } finally {
   await Promise.all(cleanups.map((cleanup) => cleanup()));

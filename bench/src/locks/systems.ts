@@ -3,6 +3,7 @@
 import { fork } from "node:child_process";
 import { once } from "node:events";
 
+import { HAS_NETWORK } from "../network/network.ts";
 import type { Load, Measured } from "./callers.ts";
 
 export interface System {
@@ -13,7 +14,8 @@ export interface System {
 }
 
 export function startCallers(name: string, library: string, project: string, addresses: readonly string[]): System {
-  const child = fork(new URL("callers.js", import.meta.url), [library, project, addresses.join(",")]);
+  const args = [library, project, addresses.join(","), ...(HAS_NETWORK ? ["spread"] : [])];
+  const child = fork(new URL("callers.js", import.meta.url), args);
   const exited = new AbortController();
   child.on("exit", () => exited.abort());
   const run = async (load: Load): Promise<Measured> => {
