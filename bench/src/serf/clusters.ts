@@ -4,7 +4,7 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomInt } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { setTimeout as pause } from "node:timers/promises";
 
@@ -41,6 +41,8 @@ export interface SerfCluster {
   /** How many members with this status each of HashiCorp's agents lists. */
   listedByAgents(status: "alive" | "failed"): Promise<readonly number[]>;
   usage(): Usage;
+  /** Waits, and returns how many cores the busiest process with members has wanted meanwhile. */
+  demandDuring(ms: number): Promise<number>;
   /** Sends the event `deploy` from the first member. */
   sendEvent(): Promise<void>;
   killVictims(): void;
@@ -60,6 +62,20 @@ class Host {
 
   send(line: string): void {
     this.child.stdin!.write(`${line}\n`);
+  }
+
+  /**
+   * The time for which the process's threads have run, or have waited for a core. The waiting counts because a process
+   * on a crowded machine is overloaded although it gets little CPU time.
+   */
+  wantedMs(): number {
+    const threads = `/proc/${this.child.pid}/task`;
+    let ns = 0;
+    for (const thread of readdirSync(threads)) {
+      const [running, waiting] = readFileSync(`${threads}/${thread}/schedstat`, "utf8").split(" ").map(Number);
+      ns += running! + waiting!;
+    }
+    return ns / 1e6;
   }
 
   async views(): Promise<readonly MemberView[]> {
@@ -121,6 +137,12 @@ export class RealCluster implements SerfCluster {
     const packets = Number(/^Udp:(?: \d+){3} (\d+)/m.exec(readFileSync("/proc/net/snmp", "utf8"))![1]);
     const megabytes = residentMegabytes(pids).reduce((sum, each) => sum + each);
     return { packets, cpuMs: 1000 * cpuSeconds(pids), kilobytes: 1024 * megabytes };
+  }
+
+  async demandDuring(ms: number): Promise<number> {
+    const before = this.hosts.map((host) => host.wantedMs());
+    await pause(ms);
+    return Math.max(...this.hosts.map((host, i) => host.wantedMs() - before[i]!)) / ms;
   }
 
   async sendEvent(): Promise<void> {
@@ -204,6 +226,11 @@ export class SimulatedCluster implements SerfCluster {
   usage(): Usage {
     const packets = this.names.reduce((sum, name) => sum + (this.simulation.process(name)?.packets ?? 0), 0);
     return { packets, cpuMs: Number.NaN, kilobytes: Number.NaN };
+  }
+
+  async demandDuring(ms: number): Promise<number> {
+    this.simulation.runFor(ms);
+    return 0;
   }
 
   async sendEvent(): Promise<void> {

@@ -6,15 +6,19 @@
  * Each member has its own UDP and TCP sockets on a loopback address. The first three are HashiCorp's agents, and the
  * others are `SerfAgent`s (quorate), or use HashiCorp's library (serf). The simulator plays the same steps:
  *
- * 1. Twenty members start in each second, and each joins through a random earlier one.
+ * 1. Twenty members start in a second, and each joins through a random earlier one. The next twenty wait until the
+ *    machine has room for them, because real members would each have a machine of their own.
  * 2. The benchmark waits until the gossip about the joins has died down, and the lists are full. Both times count from
  *    the last start.
  * 3. One of HashiCorp's agents sends an event.
  * 4. One member in fifty is killed, all at once.
  *
+ * Each system tries the sizes in ascending order, until one has a false failure or overloads the machine. The last
+ * table has the largest cluster in which all lists became full, the gossip ended, and no false failure was reported.
+ *
  * The default sizes are 100 and 500, which take about a quarter of an hour in all. 2,000 real members need 6 GB of
- * memory and at least ten minutes on two cores, and on a slow machine their gossip may never end. Each step gives up
- * after twenty minutes. Packets are counted for the whole machine, so nothing else should send UDP.
+ * memory. Each wait gives up after twenty minutes at the latest. Packets are counted for the whole machine, so nothing
+ * else should send UDP.
  */
 
 import { fileURLToPath } from "node:url";
@@ -29,6 +33,13 @@ import { AGENTS, RealCluster, type SerfCluster, SimulatedCluster, type Usage } f
 import { type MemberView, VICTIM } from "./member-view.ts";
 
 const JOINS_PER_SECOND = 20;
+/**
+ * More members start only after a second in which no process has wanted more than this share of a core. The rest is for
+ * the gossip about their joins, which would otherwise delay the answers to probes until members are suspected.
+ */
+const ROOM_CORES = 0.5;
+/** The machine is overloaded if it has had no room for this long. */
+const ROOM_MS = 180_000;
 const LIMIT_MS = 1_200_000;
 /** How long an idle cluster gets to complete its last lists. */
 const REPAIR_MS = 60_000;
@@ -57,6 +68,9 @@ const SYSTEMS: Readonly<Record<string, (names: readonly string[]) => SerfCluster
   simulator: (names) => new SimulatedCluster(names),
 };
 
+/** Ends a trial whose cluster is too large for the machine. */
+class TooLarge extends Error {}
+
 class Trial {
   private readonly system: string;
   private readonly size: number;
@@ -66,6 +80,7 @@ class Trial {
   private readonly cluster: SerfCluster;
   private readonly began: number;
   private fullAt: number | undefined;
+  private areVictimsKilled = false;
 
   constructor(system: string, size: number) {
     this.system = system;
@@ -77,6 +92,7 @@ class Trial {
     this.began = this.cluster.now;
   }
 
+  /** @throws TooLarge at the first false failure, or if the machine is overloaded. */
   async run(): Promise<Row> {
     try {
       const figures = {};
@@ -85,25 +101,24 @@ class Trial {
         this.say(JSON.stringify(result));
         Object.assign(figures, result);
       }
-      const falseFailures = falseFailuresIn(await this.views());
-      return { system: this.system, members: this.size, ...figures, "false failures": falseFailures };
+      await this.views();
+      return { system: this.system, members: this.size, ...figures };
     } finally {
       await this.cluster.close();
     }
   }
 
+  /** Whether every member has listed all others. */
+  get hasFormed(): boolean {
+    return this.fullAt !== undefined;
+  }
+
   private async form(): Promise<Row> {
     const { cluster, size, measured } = this;
-    const random = new Random(1);
     for (let number = 0; number < AGENTS; number++) cluster.add(number, 0);
     await cluster.wait(2000);
     const [start, before] = [cluster.now, cluster.usage()];
-    for (let number = AGENTS; number < size; number++) {
-      // The seed has been running for at least five seconds, or is one of the first agents.
-      cluster.add(number, random.below(Math.max(AGENTS, number - 5 * JOINS_PER_SECOND)));
-      await cluster.wait(Math.max(0, start + (1000 * (number + 1 - AGENTS)) / JOINS_PER_SECOND - cluster.now));
-      if (number % 500 === 0) this.say(`${number} members have started`);
-    }
+    await this.startMembers();
     const lastStart = cluster.now;
     const idle = await this.untilIdle();
     // Only a push/pull repairs a list that gossip has left incomplete, and in a large cluster that can take many
@@ -112,8 +127,9 @@ class Trial {
     const incomplete = (await this.views()).filter(({ alive }) => alive !== size).length;
     await this.compareWithAgents("alive", size);
     return {
+      "starts, s": Math.round((lastStart - start) / 1000),
       "lists full, s": this.fullAt === undefined ? `${incomplete} not` : Math.round((this.fullAt - lastStart) / 1000),
-      "idle, s": idle.hasEnded ? Math.round((idle.from - lastStart) / 1000) : "never",
+      "idle, s": Math.round((idle.from - lastStart) / 1000),
       packets: shown((idle.used.packets - before.packets) / size),
       "CPU, ms": shown((idle.used.cpuMs - before.cpuMs) / measured),
       "idle packets/s": shown(idle.packets),
@@ -122,9 +138,36 @@ class Trial {
     };
   }
 
-  /** Returns the members' views, and notes when all lists are full for the first time. */
+  private async startMembers(): Promise<void> {
+    const { cluster, size } = this;
+    const random = new Random(1);
+    for (let number = AGENTS; number < size;) {
+      let cores = 0;
+      for (const end = Math.min(size, number + JOINS_PER_SECOND); number < end; number++) {
+        // The seed has been running for at least five seconds, or is one of the first agents.
+        cluster.add(number, random.below(Math.max(AGENTS, number - 5 * JOINS_PER_SECOND)));
+        cores += (await cluster.demandDuring(1000 / JOINS_PER_SECOND)) / JOINS_PER_SECOND;
+        if (number % 500 === 0) this.say(`${number} members have started`);
+      }
+      for (const deadline = cluster.now + ROOM_MS; number < size && cores > ROOM_CORES;) {
+        if (cluster.now > deadline) throw new TooLarge(`the machine has no room for more than ${number} members`);
+        cores = await cluster.demandDuring(1000);
+      }
+      await this.views();
+    }
+  }
+
+  /**
+   * Returns the members' views, and notes when all lists are full for the first time.
+   *
+   * @throws TooLarge if a member has reported a running member as failed.
+   */
   private async views(): Promise<readonly MemberView[]> {
     const views = await this.cluster.views();
+    // The report of a victim is false too, as long as it runs.
+    if (views.some(({ falseFailures, killed }) => falseFailures > 0 || (killed > 0 && !this.areVictimsKilled))) {
+      throw new TooLarge("a running member was reported as failed");
+    }
     if (views.filter(({ alive }) => alive === this.size).length === this.measured) this.fullAt ??= this.cluster.now;
     return views;
   }
@@ -133,7 +176,7 @@ class Trial {
    * Waits until the gossip has died down. Returns since when it has, what was used until then, and a member's rates
    * after that.
    */
-  private async untilIdle(): Promise<{ hasEnded: boolean; from: number; used: Usage; packets: number; cpuMs: number }> {
+  private async untilIdle(): Promise<{ from: number; used: Usage; packets: number; cpuMs: number }> {
     const { cluster, size } = this;
     for (const deadline = cluster.now + LIMIT_MS; ;) {
       const [from, used] = [cluster.now, cluster.usage()];
@@ -146,12 +189,10 @@ class Trial {
       const packets = (after.packets - used.packets) / size / seconds;
       const cpuMs = (after.cpuMs - used.cpuMs) / this.measured / seconds;
       const full = views.filter(({ alive }) => alive === size).length;
-      this.say(
-        `${full} full lists; ${falseFailuresIn(views)} false failures; ${shown(packets)} packets/s and ${shown(cpuMs)} ms/s each`,
-      );
+      this.say(`${full} full lists; ${shown(packets)} packets/s and ${shown(cpuMs)} ms/s each`);
       const isBusy = cpuMs * this.measured > BUSY_CPU_MS;
-      const hasEnded = packets <= IDLE_PACKETS && !isBusy;
-      if (hasEnded || cluster.now > deadline) return { hasEnded, from, used, packets, cpuMs };
+      if (packets <= IDLE_PACKETS && !isBusy) return { from, used, packets, cpuMs };
+      if (cluster.now > deadline) throw new TooLarge("the gossip about the joins has not ended");
     }
   }
 
@@ -166,6 +207,7 @@ class Trial {
 
   private async detect(): Promise<Row> {
     this.cluster.killVictims();
+    this.areVictimsKilled = true;
     const detected = await this.until(`report ${this.victims} failures`, ({ killed }) => killed >= this.victims);
     await this.compareWithAgents("failed", this.victims);
     return { "detection, s": detected };
@@ -182,8 +224,7 @@ class Trial {
     for (let round = 0; cluster.now < from + limitMs; round++) {
       const views = await this.views();
       const count = views.filter(holds).length;
-      if (count === measured || round % 15 === 0)
-        this.say(`${count} of ${measured} ${what}; ${falseFailuresIn(views)} false failures`);
+      if (count === measured || round % 15 === 0) this.say(`${count} of ${measured} ${what}`);
       if (count === measured) return Math.round((cluster.now - from) / 1000);
       await cluster.wait(1000);
     }
@@ -203,10 +244,6 @@ class Trial {
   }
 }
 
-function falseFailuresIn(views: readonly MemberView[]): number {
-  return views.reduce((sum, view) => sum + view.falseFailures, 0);
-}
-
 function shown(value: number): number | string {
   return Number.isNaN(value) ? "-" : Number(value.toPrecision(3));
 }
@@ -214,15 +251,33 @@ function shown(value: number): number | string {
 const { values } = parseArgs({ options: { sizes: { type: "string" }, only: { type: "string" } }, strict: false });
 const sizes = String(values.sizes ?? "100,500")
   .split(",")
-  .map(Number);
+  .map(Number)
+  .toSorted((a, b) => a - b);
 const systems = String(values.only ?? Object.keys(SYSTEMS)).split(",");
 if (!sizes.every((size) => Number.isInteger(size) && size >= 10 && size <= 10_000))
   throw new Error("--sizes takes numbers from 10 to 10000");
 if (!systems.every((system) => system in SYSTEMS)) throw new Error(`--only takes ${Object.keys(SYSTEMS).join(", ")}`);
 installPeer("hashicorp-serf");
 const rows: Row[] = [];
-for (const size of sizes) for (const system of systems) rows.push(await new Trial(system, size).run());
+const largest: Row[] = [];
+for (const system of systems) {
+  const result = { system, members: 0, limit: "no larger size was tried" };
+  for (const size of sizes) {
+    const trial = new Trial(system, size);
+    try {
+      rows.push(await trial.run());
+      if (trial.hasFormed) Object.assign(result, { members: size, limit: "no larger size was tried" });
+      else result.limit = `at ${size}, some lists stayed incomplete`;
+    } catch (error) {
+      if (!(error instanceof TooLarge)) throw error;
+      result.limit = `at ${size}, ${error.message}`;
+      break;
+    }
+  }
+  largest.push(result);
+}
 report(
   "Members of one Serf cluster. Packets, CPU time and memory are those of one member, from its start until the cluster is idle",
   rows,
 );
+report("The largest cluster that has formed without a false failure", largest);
