@@ -50,9 +50,17 @@ export function advantage(rounds: Rounds): number {
 export function verdict(rounds: Rounds): string {
   const ratio = advantage(rounds);
   if (ratio === 1) return "tie";
-  const factor = Math.max(ratio, 1 / ratio);
-  const digits = factor < 1.1 ? 2 : factor < 10 ? 1 : 0;
-  return `${factor.toFixed(digits)}× ${ratio > 1 ? "better" : "worse"}`;
+  return ratio > 1 ? `${factorText(ratio)} better` : `${factorText(1 / ratio)} worse`;
+}
+
+/** Says what Quorate costs beside a baseline that does not do its job: "overhead: 1.7× the cost" or "no overhead". */
+export function overhead(rounds: Rounds): string {
+  const ratio = advantage(rounds);
+  return ratio < 1 ? `overhead: ${factorText(1 / ratio)} the cost` : "no overhead";
+}
+
+function factorText(factor: number): string {
+  return `${factor.toFixed(factor < 1.1 ? 2 : factor < 10 ? 1 : 0)}×`;
 }
 
 export function rounded(value: number): number {

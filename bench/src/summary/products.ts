@@ -25,8 +25,14 @@ export interface Product {
   /**
    * The measurement of the product's main job, which the front page shows whether we win or lose it. Choose it before
    * you measure. If several systems are compared in it, the page shows the last one, so list the strongest last.
+   * Prefer a row with a network.
    */
   readonly headline?: string;
+  /**
+   * Whether the other side is a baseline that does not do the product's job, such as SQL without recovery. Such rows
+   * show our overhead, and count neither as wins nor as losses.
+   */
+  readonly isOverhead?: boolean;
   /** Whether both sides are Quorate. Such rows show a cost, and count neither as wins nor as losses. */
   readonly isAgainstItself?: boolean;
 }
@@ -45,6 +51,7 @@ const peerVersion = (peer: string, name: string): string =>
 const libraryVersion = (name: string): string =>
   npmVersion(fileURLToPath(new URL(`../../../node_modules/${name}/package.json`, import.meta.url)));
 const etcd = () => ({ etcd: `etcd ${versionFrom(etcdProgram("etcd"), "--version")}` });
+const etcd3 = () => ({ etcd3: `etcd3 ${peerVersion("etcd3", "etcd3")} on ${etcd().etcd}` });
 const zookeeper = () => {
   const main = ["-cp", zookeeperClassPath(), "org.apache.zookeeper.version.VersionInfoMain"];
   return { ZooKeeper: `ZooKeeper ${versionFrom("java", ...main)}` };
@@ -55,10 +62,10 @@ const itself = (baseline: string) => ({ peers: () => ({ [BASELINE]: baseline }),
 export const PRODUCTS: Readonly<Record<string, Product>> = {
   locks: {
     name: "Lock on a cluster",
-    headline: "locks, one caller",
-    benchmarks: ["locks --quick"],
-    needs: ["redis", "redlock"],
-    peers: () => ({ Redlock: `Redlock ${peerVersion("redlock", "redlock")}` }),
+    headline: "locks, one caller, with a network",
+    benchmarks: ["locks --quick", "locks --quick --network"],
+    needs: ["redis", "redlock", "etcd", "etcd3", "slow-machine"],
+    peers: () => ({ ...etcd3(), Redlock: `Redlock ${peerVersion("redlock", "redlock")}` }),
   },
   "postgres-locks": {
     name: "Lock on PostgreSQL",
@@ -85,14 +92,23 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
     benchmarks: ["client-start"],
     needs: [],
     peers: () => ({ floor: "bare `node:http2`" }),
+    isOverhead: true,
   },
   etcd: {
     name: "etcd API",
-    headline: "writes, 64 clients",
-    benchmarks: ["etcd", "first-writes", "up", "failover", "etcd-watchers"],
-    needs: ["etcd"],
+    headline: "writes, 64 clients, with a network",
+    benchmarks: ["etcd", "etcd --network", "first-writes", "up", "failover", "etcd-watchers"],
+    needs: ["etcd", "slow-machine"],
     peers: etcd,
   },
+  "key-value": {
+    name: "Key-value client",
+    headline: "`q.put`, 64 callers, with a network",
+    benchmarks: ["key-value", "key-value --network"],
+    needs: ["etcd", "etcd3", "slow-machine"],
+    peers: etcd3,
+  },
+  "round-trips": { name: "Round trips", benchmarks: ["round-trips"], needs: ["etcd", "slow-machine"], peers: etcd },
   "large-state": { name: "etcd API, data on disk", benchmarks: ["large-state"], needs: ["etcd"], peers: etcd },
   "etcd-lists": {
     name: "etcd API, large lists",
@@ -102,9 +118,9 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
   },
   zookeeper: {
     name: "ZooKeeper API",
-    headline: "writes of 100 bytes, 64 clients",
-    benchmarks: ["zookeeper --quick"],
-    needs: ["debian", "zookeeper"],
+    headline: "writes of 100 bytes, 64 clients, with a network",
+    benchmarks: ["zookeeper --quick", "zookeeper --network"],
+    needs: ["debian", "zookeeper", "slow-machine"],
     peers: zookeeper,
   },
   fleet: {
@@ -132,9 +148,9 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
   },
   raft: {
     name: "Raft library",
-    headline: "CPU time per command, 64 callers",
-    benchmarks: ["open --quick"],
-    needs: ["hashicorp-raft"],
+    headline: "commands, 64 callers, with a network",
+    benchmarks: ["open --quick", "open --network"],
+    needs: ["hashicorp-raft", "slow-machine"],
     // tools/peers.sh builds this peer from Debian 13's sources, which have this version.
     peers: () => ({ "hashicorp/raft": "hashicorp/raft 1.5.0" }),
   },
@@ -158,6 +174,7 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
     benchmarks: ["run-cost --quick"],
     needs: ["debian"],
     peers: () => ({ "bare drivers": "plain SQL, without recovery" }),
+    isOverhead: true,
   },
   mesh: {
     name: "Mesh",
@@ -195,6 +212,7 @@ export const PRODUCTS: Readonly<Record<string, Product>> = {
     benchmarks: ["simulate-postgres"],
     needs: ["debian", "job-queues", "services"],
     peers: () => ({ floor: "real sockets, without faults" }),
+    isOverhead: true,
   },
   "simulated-nodes": { name: "Simulated nodes", benchmarks: ["simulate"], needs: [], ...itself("real nodes") },
   pgbouncer: {

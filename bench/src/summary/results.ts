@@ -17,26 +17,30 @@ export interface Comparison extends Rounds {
 
 /**
  * The measurements of one product. Each result records when and on which machine it was taken, because `--only` can
- * measure one product again without the others.
+ * measure one product again without the others. It also records how its rows were to be shown and counted, so that a
+ * later choice applies only to a later measurement, and nobody picks a row because of its figure.
  */
 export interface Result {
   /** The product's key in {@link PRODUCTS}. */
   readonly product: string;
+  /** The product's `headline` and `isOverhead` at the time of the measurement. */
+  readonly headline?: string | undefined;
+  readonly isOverhead?: boolean | undefined;
   readonly date: string;
   readonly cores: number;
   readonly node: string;
   readonly comparisons: readonly Comparison[];
 }
 
-/** Returns the results that count as wins and losses, because they compare Quorate with another system. */
+/** Returns the results that count as wins and losses, because they compare Quorate with an alternative. */
 export function againstOthers(results: readonly Result[]): readonly Result[] {
-  return results.filter(({ product }) => !PRODUCTS[product]!.isAgainstItself);
+  return results.filter(({ product, isOverhead }) => !isOverhead && !PRODUCTS[product]!.isAgainstItself);
 }
 
 const RUNNER = fileURLToPath(new URL("../run.js", import.meta.url));
 
 export function measure(product: string): Result {
-  const { benchmarks, env, peers } = PRODUCTS[product]!;
+  const { benchmarks, env, peers, headline, isOverhead } = PRODUCTS[product]!;
   const labels = peers();
   const outputs = benchmarks.map((command) =>
     execFileSync(process.execPath, [RUNNER, ...command.split(" "), "--json"], {
@@ -47,6 +51,8 @@ export function measure(product: string): Result {
   );
   return {
     product,
+    headline,
+    isOverhead,
     date: new Date().toISOString().slice(0, 10),
     cores: os.availableParallelism(),
     node: process.versions.node,

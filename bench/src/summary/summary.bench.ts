@@ -1,6 +1,6 @@
 /**
  * Compares every product with what its users would use instead, by running other benchmarks. It first installs the
- * systems to compare with, and then takes about two hours on two cores.
+ * systems to compare with, and then takes about two hours on two cores. The rows with a network need root.
  *
  *     npm run bench -w bench -- summary [--write] [--only locks,etcd]
  *
@@ -8,9 +8,9 @@
  * machine has other work, or if a `QUORATE_BENCH_*` variable has changed the rounds. The results are kept in
  * bench/summary.json, so `--only` can repeat some products and leave the others as they are.
  *
- * The products are locks, postgres-locks, postgres-jobs, postgres-schedules, client, etcd, large-state, etcd-lists,
- * zookeeper, fleet, serf, chubby, raft, postgres-documents, documents, transactions, mesh, crdts, browser, ethereum,
- * simulate, simulated-nodes, pgbouncer, contention, replicate and ethereum-attack.
+ * The products are locks, postgres-locks, postgres-jobs, postgres-schedules, client, etcd, key-value, round-trips,
+ * large-state, etcd-lists, zookeeper, fleet, serf, chubby, raft, postgres-documents, documents, transactions, mesh,
+ * crdts, browser, ethereum, simulate, simulated-nodes, pgbouncer, contention, replicate and ethereum-attack.
  */
 
 import os from "node:os";

@@ -22,7 +22,7 @@ const EMPTY_PAGE = "<!-- bench summary -->\n<!-- end -->";
 const read = (file: string): string => readFileSync(new URL(`../../../${file}`, import.meta.url), "utf8");
 
 function resultOf(product: string, comparisons: readonly Comparison[], date = "2026-01-01"): Result {
-  return { product, date, cores: 2, node: "22.1.0", comparisons };
+  return { product, headline: PRODUCTS[product]!.headline, date, cores: 2, node: "22.1.0", comparisons };
 }
 
 test("a figure is the median of its rounds, with their range", () => {
@@ -43,8 +43,8 @@ test("the front page shows each product's main job even if we lose it, and count
   const etcd = resultOf("etcd", [WIN, main("etcd", LOSS), TIE], "2025-12-31");
   const page = frontPage(EMPTY_PAGE, [resultOf("locks", [LOSS, main("locks", WIN)]), etcd, resultOf("fleet", [WIN])]);
   assert.deepEqual(page.match(/^\| .*\d.*/gm), [
-    "| Lock on a cluster | locks, one caller | 400 /s | other 1.0 | 4.0× better |",
-    "| etcd API | writes, 64 clients | 400 MB | other 1.0 | 4.0× worse |",
+    "| Lock on a cluster | locks, one caller, with a network | 400 /s | other 1.0 | 4.0× better |",
+    "| etcd API | writes, 64 clients, with a network | 400 MB | other 1.0 | 4.0× worse |",
   ]);
   assert.match(page, /Of the 6 comparisons .* wins 3, loses 2 and ties 1\./);
   assert.match(page, /between 2025-12-31 and 2026-01-01, with Node 22.1.0 on a machine with 2 cores\./);
@@ -54,6 +54,22 @@ test("the front page shows each product's main job even if we lose it, and count
 test("a row that compares Quorate with itself is neither counted nor shown on the front page", () => {
   const results = [resultOf("fleet", [LOSS])];
   assert.equal(frontPage(EMPTY_PAGE, [...results, resultOf("simulated-nodes", [WIN])]), frontPage(EMPTY_PAGE, results));
+});
+
+test("a baseline that does not do the job is shown as overhead on both pages, and is neither a win nor a loss", () => {
+  const baseline = { ...resultOf("transactions", [WIN, LOSS]), headline: LOSS.what, isOverhead: true };
+  const results = [resultOf("fleet", [LOSS]), baseline];
+  const [front, all] = [frontPage(EMPTY_PAGE, results), benchmarksPage(read("bench/README.md"), results)];
+  assert.ok(front.includes("| Transactions | memory | 400 MB | other 1.0 | overhead: 4.0× the cost |"));
+  assert.ok(all.includes("| memory | 400 MB (300–900) | 100 MB (90–110) | overhead: 4.0× the cost |"));
+  assert.ok(all.includes("| writes | 400 /s (300–900) | 100 /s (90–110) | no overhead |"));
+  for (const page of [front, all]) assert.match(page, /Of the 1 comparisons .* wins 0, loses 1 and ties 0\./);
+});
+
+test("the front page shows the row that was chosen when the result was measured", () => {
+  const rows = [LOSS, { ...WIN, what: PRODUCTS["locks"]!.headline! }];
+  const page = frontPage(EMPTY_PAGE, [{ ...resultOf("locks", rows), headline: LOSS.what }]);
+  assert.deepEqual(page.match(/^\| .*\d.*/gm), ["| Lock on a cluster | memory | 400 MB | other 1.0 | 4.0× worse |"]);
 });
 
 test("a win and a loss by the same factor are dots at the same distance on opposite sides of a tie", () => {

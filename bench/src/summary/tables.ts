@@ -1,6 +1,6 @@
 /** Formats the results as Markdown, and puts them between the marks of the two pages that show them. */
 
-import { advantage, median, medianText, verdict } from "../figures.ts";
+import { advantage, median, medianText, overhead, verdict } from "../figures.ts";
 import { PRODUCTS } from "./products.ts";
 import { againstOthers, type Comparison, type Result } from "./results.ts";
 
@@ -22,12 +22,19 @@ export function benchmarksPage(page: string, results: readonly Result[]): string
 /** Returns README.md with a new short table, which has one row for each product's main job. */
 export function frontPage(page: string, results: readonly Result[]): string {
   if (results.length === 0) return withBlock(page, "summary", NOT_MEASURED);
-  const rows = results.flatMap(({ product, comparisons }) => {
-    const { name, headline } = PRODUCTS[product]!;
+  const rows = results.flatMap(({ product, headline, isOverhead, comparisons }) => {
     if (headline === undefined) return [];
     const row = comparisons.findLast(({ what }) => what === headline);
     if (row === undefined) throw new Error(`${product} lacks the front page's row "${headline}"`);
-    return [[name, row.what, medianText([median(row.ours)], row.unit), row.peer, verdict(row)]];
+    return [
+      [
+        PRODUCTS[product]!.name,
+        row.what,
+        medianText([median(row.ours)], row.unit),
+        row.peer,
+        resultText(row, isOverhead),
+      ],
+    ];
   });
   const paragraphs = [
     table(["Part", "Measurement", "Quorate", "Compared with", "Result"], rows),
@@ -37,15 +44,21 @@ export function frontPage(page: string, results: readonly Result[]): string {
 }
 
 /** Returns a table for each system that the product is compared with. */
-export function tablesOf({ comparisons }: Result): string {
+export function tablesOf({ comparisons, isOverhead }: Result): string {
+  const cellsOf = (row: Comparison) => [
+    row.what,
+    medianText(row.ours, row.unit),
+    medianText(row.theirs, row.unit),
+    resultText(row, isOverhead),
+  ];
   const tables = Array.from(new Set(comparisons.map(({ peer }) => peer)), (peer) =>
     table(["Measurement", "Quorate", peer, "Result"], comparisons.filter((row) => row.peer === peer).map(cellsOf)),
   );
   return tables.join("\n\n");
 }
 
-function cellsOf(row: Comparison): readonly string[] {
-  return [row.what, medianText(row.ours, row.unit), medianText(row.theirs, row.unit), verdict(row)];
+function resultText(row: Comparison, isOverhead: boolean | undefined): string {
+  return isOverhead ? overhead(row) : verdict(row);
 }
 
 function table(header: readonly string[], rows: readonly (readonly string[])[]): string {
