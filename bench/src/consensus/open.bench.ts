@@ -124,7 +124,8 @@ await withClusters(async (clusters) => {
     }
   }
 });
-for (let round = 0; !HAS_NETWORK && round < ROUNDS; round++) {
+const coldStarts = HAS_NETWORK ? 0 : ROUNDS;
+for (let round = 0; round < coldStarts; round++) {
   await withClusters(async (clusters) => {
     for (const [system, members] of clusters) {
       record(system, `one caller, first ${counted(FIRST_COMMANDS, "command")}`, await run(members, 1, FIRST_COMMANDS));

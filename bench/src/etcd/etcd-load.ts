@@ -66,7 +66,7 @@ async function runSpread(ports: readonly number[], load: LoadOptions): Promise<L
     calls: sum("calls"),
     errors: sum("errors"),
     seconds: isInTurns ? sum("seconds") : sum("seconds") / results.length,
-    latencies: Float64Array.from(results.flatMap(({ latencies }) => [...latencies])),
+    latencies: Float64Array.from(results.flatMap(({ latencies }) => Array.from(latencies))),
   };
 }
 

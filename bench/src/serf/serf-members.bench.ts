@@ -149,7 +149,8 @@ class Trial {
         cores += (await cluster.demandDuring(1000 / JOINS_PER_SECOND)) / JOINS_PER_SECOND;
         if (number % 500 === 0) this.say(`${number} members have started`);
       }
-      for (const deadline = cluster.now + ROOM_MS; number < size && cores > ROOM_CORES;) {
+      if (number === size) return;
+      for (const deadline = cluster.now + ROOM_MS; cores > ROOM_CORES;) {
         if (cluster.now > deadline) throw new TooLarge(`the machine has no room for more than ${number} members`);
         cores = await cluster.demandDuring(1000);
       }

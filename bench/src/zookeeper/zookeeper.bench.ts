@@ -90,7 +90,8 @@ try {
 } finally {
   for (const servers of all) await servers.stop();
 }
-for (let round = 0; !HAS_NETWORK && round < ROUNDS; round++) {
+const coldStarts = HAS_NETWORK ? 0 : ROUNDS;
+for (let round = 0; round < coldStarts; round++) {
   for (const kind of serverKinds()) {
     const servers = await ZooKeeperServers.start(kind);
     samples.add(kind.name, "first write after a cold start", servers.firstWriteMs, "ms");
