@@ -1,4 +1,4 @@
-export { ACL_DIRECTORY, isAllowed, OPERATOR } from "./cell/access.ts";
+export { isAllowed, OPERATOR } from "./cell/access.ts";
 export { Cell, FILE_BYTES } from "./cell/cell.ts";
 export { type CellOp, type Command, commandCodec, CREATIONS, type HandleOp, type OpenOp } from "./cell/commands.ts";
 export { type EventName, EVENTS, type HandleEvent } from "./cell/events.ts";

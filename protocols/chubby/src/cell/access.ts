@@ -9,8 +9,8 @@ import type { FileNode, Right } from "./records.ts";
 export const ACL_DIRECTORY = "/acl";
 /** The principal that has all rights, so that a wrong ACL can be repaired. */
 export const OPERATOR = "operator";
-/** Cache of parsed ACL files. A file's record is immutable, so each version is parsed only once. */
-const parsed: WeakMap<FileNode, ReadonlySet<string>> = new WeakMap();
+/** Cache of parsed ACL files. A file's contents are immutable, so each version is parsed only once. */
+const parsed: WeakMap<Uint8Array, ReadonlySet<string>> = new WeakMap();
 
 /**
  * Whether a client has the given right to a file. If the ACL file is missing or unreadable, only the operator has it.
@@ -20,15 +20,20 @@ export function isAllowed(files: Files, { acl }: FileNode, right: Right, princip
   if (name === "" || principals.includes(OPERATOR)) return true;
   const list = files.get(`${ACL_DIRECTORY}/${name}`);
   if (list === undefined) return false;
-  const lines = linesOf(list);
+  const lines = linesOf(list.contents);
   return lines.has("*") || principals.some((principal) => lines.has(principal));
 }
 
-function linesOf(list: FileNode): ReadonlySet<string> {
-  let lines = parsed.get(list);
+/** Whether a list with these contents has the line `*`. */
+export function admitsEveryone(contents: Uint8Array): boolean {
+  return linesOf(contents).has("*");
+}
+
+function linesOf(contents: Uint8Array): ReadonlySet<string> {
+  let lines = parsed.get(contents);
   if (lines === undefined) {
-    const text = textOf(list.contents).split("\n");
-    parsed.set(list, (lines = new Set(text.map((line) => line.trim()))));
+    const text = textOf(contents).split("\n");
+    parsed.set(contents, (lines = new Set(text.map((line) => line.trim()))));
   }
   return lines;
 }

@@ -8,6 +8,8 @@ import { CellServer } from "./cell-server.ts";
 import { SESSION_DEFAULTS } from "./settings.ts";
 import { type Effect, Step } from "./step.ts";
 
+const TEAM = { read: "team", write: "team", change: "team" };
+
 /** A master with a log that executes commands at once, unless it is slow. */
 class TestMaster {
   readonly cell = new Cell();
@@ -137,6 +139,7 @@ test("the lease of a client with a slow connection and the fastest clock lasts u
 test("an ACL changes only after clients have dropped the file from their caches", () => {
   const master = new TestMaster("a", "b");
   master.open(1, "/x");
+  master.open(2, "/acl/team", { acl: TEAM });
   master.cache("b", "/x");
   const acl = { read: "team", write: "", change: "" };
   const on = { session: "a", handle: 1, sequence: 1 };
@@ -343,4 +346,57 @@ test("an open that asks for the lock does not lock another file that has its han
   master.open(1, "/other");
   assert.equal(master.ask(openAndAcquire("a", 1, "/x")), "refused");
   assert.equal(master.cell.handles.get("a", 1)?.lock, "none");
+});
+
+/** Returns a master with a slow log, whose session "a" has the list "team" open as handle 1. */
+function masterWithList(): TestMaster {
+  const master = new TestMaster("a");
+  master.open(1, "/acl/team", { acl: TEAM, contents: Uint8Array.of(42) });
+  master.isSlow = true;
+  return master;
+}
+
+test("of a list's deletion and a new file that names the list, only the earlier call succeeds", () => {
+  for (const isDeletedFirst of [true, false]) {
+    const master = masterWithList();
+    const calls = [
+      () => master.ask({ type: "delete", session: "a", handle: 1, sequence: 1 }),
+      () => master.open(2, "/secret", { acl: TEAM }),
+    ];
+    for (const call of isDeletedFirst ? calls : calls.toReversed()) call();
+    while (master.delayed.length > 0) master.execute();
+    const exist = ["/acl/team", "/secret"].map((path) => master.cell.files.get(path) !== undefined);
+    assert.deepEqual(exist, [!isDeletedFirst, !isDeletedFirst]);
+    assert.equal(master.answers.get(4)?.type, "refused");
+  }
+});
+
+test("a list in use is not deleted through a handle whose open is still in the log", () => {
+  const master = masterWithList();
+  master.open(2, "/secret", { acl: TEAM });
+  master.execute();
+  master.open(3, "/acl/team", { create: "never" });
+  const call = master.send({ type: "delete", session: "a", handle: 3, sequence: 1 });
+  while (master.delayed.length > 0) master.execute();
+  assert.equal(master.answers.get(call)?.type, "refused");
+});
+
+test("an open does not create a file with an open list, even if the file is deleted just before", () => {
+  const master = new TestMaster("a");
+  master.open(1, "/file");
+  assert.equal(master.open(2, "/file", { acl: TEAM }), "opened");
+  master.isSlow = true;
+  master.ask({ type: "delete", session: "a", handle: 1, sequence: 1 });
+  master.open(3, "/file", { acl: TEAM });
+  while (master.delayed.length > 0) master.execute();
+  assert.equal(master.cell.files.get("/file"), undefined);
+});
+
+test("files that name a list are created side by side, and a failover answers the change that waits for them", () => {
+  const master = masterWithList();
+  for (const handle of [2, 3]) master.open(handle, `/${handle}`, { acl: TEAM });
+  const call = master.send({ type: "delete", session: "a", handle: 1, sequence: 1 });
+  assert.equal(master.delayed.length, 2);
+  master.failOver();
+  assert.equal(master.answers.get(call)?.type, "notMaster");
 });

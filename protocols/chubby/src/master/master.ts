@@ -28,6 +28,8 @@ import { CachedFiles } from "./cached-files.ts";
 import type { Answer, Call, Change, KeepAlive, Notice, Read } from "./calls.ts";
 import { Lease } from "./lease.ts";
 import { acquireAfter, refusalOfReuse, requested } from "./open-and-acquire.ts";
+import { guarded } from "./open-lists.ts";
+import { PermissionOrder } from "./permission-order.ts";
 import { minLeftMs, type SessionSettings } from "./settings.ts";
 import type { Step } from "./step.ts";
 import { view } from "./views.ts";
@@ -78,6 +80,7 @@ export class Master {
   /** Changes that have to wait until no {@link inherited} session is left, in the order of their requests. */
   private postponed: Pick<ChangeCall, "call" | "op">[] = [];
   private readonly blocked: BlockedChanges<ChangeCall> = new BlockedChanges();
+  private readonly permissions: PermissionOrder = new PermissionOrder();
   /**
    * The `open` commands that are not executed yet. Each is stored under two keys: its session, and its session plus
    * handle number.
@@ -128,7 +131,7 @@ export class Master {
       case "check":
         return this.confirm(step, { type: "read", call: id, read: call });
       default:
-        return this.change(step, id, call);
+        return this.permissions.add(step.cell, id, call) ? this.changePermissions(step) : this.change(step, id, call);
     }
   }
 
@@ -181,6 +184,8 @@ export class Master {
     this.cached.end(change.paths);
     const { call, op, at } = change;
     if (op.type === "open") for (const key of keysOf(op)) this.opening.delete(key, op);
+    this.permissions.end(call);
+    this.changePermissions(step);
     if (result === undefined) {
       // The log refused to end these sessions. Clear their flag, so that they can be ended again.
       if (op.type === "end") for (const each of op.sessions) this.setEnding(each, false);
@@ -241,6 +246,7 @@ export class Master {
       step.answer(call, { type: "waiting" });
     }
     this.endDelays(step);
+    this.changePermissions(step);
   }
 
   /** Answers all open calls, because this node is no longer the master. */
@@ -249,7 +255,7 @@ export class Master {
       if (running.type === "read") step.answer(running.call, NOT_MASTER);
       if (running.type === "change" || running.type === "lock") step.answer(running.call, { type: "unknown" });
     }
-    for (const { call } of this.postponed) step.answer(call, NOT_MASTER);
+    for (const { call } of [...this.postponed, ...this.permissions.queue]) step.answer(call, NOT_MASTER);
     for (const { call } of this.blocked.all()) step.answer(call, NOT_MASTER);
     for (const { call } of this.waiting.values()) step.answer(call, NOT_MASTER);
     for (const call of this.keepAlives.keys()) step.answer(call, NOT_MASTER);
@@ -398,6 +404,20 @@ export class Master {
     return true;
   }
 
+  /** Checks and begins each change that concerns permissions, once its turn has come. */
+  private changePermissions(step: Step): void {
+    for (let next; (next = this.permissions.next(step.cell));) {
+      const op = guarded(step.cell, next.op);
+      if (op.type === "refused") this.refuse(step, next.call, op);
+      else this.change(step, next.call, op);
+    }
+  }
+
+  private refuse(step: Step, call: number | undefined, refusal: Answer): void {
+    this.permissions.end(call);
+    step.answer(call, refusal);
+  }
+
   private change(step: Step, call: number | undefined, op: Op): void {
     if (op.type === "end") {
       for (const session of op.sessions) {
@@ -406,10 +426,10 @@ export class Master {
       }
     }
     if (op.type === "open" && this.leases.get(op.session)?.isEnding === true) {
-      return step.answer(call, EXPIRED);
+      return this.refuse(step, call, EXPIRED);
     }
     const refusal = op.type === "open" && op.mode !== undefined ? refusalOfReuse(step.cell, op) : undefined;
-    if (refusal !== undefined) return step.answer(call, refusal);
+    if (refusal !== undefined) return this.refuse(step, call, refusal);
     const paths = this.changedBy(step.cell, op);
     if (paths.length > 0 && this.inherited.size > 0) {
       this.postponed.push({ call, op });

@@ -26,7 +26,6 @@ import {
 import { type Caller, type CallHandler, CallPort, relayed } from "./call-port.ts";
 import { CALL_NAMES, type CallName, readCall, readKeepAlives, responseTo } from "./calls.ts";
 import { Identities, NAMELESS } from "./identities.ts";
-import { openListIn } from "./open-lists.ts";
 
 export interface ChubbyServerOptions {
   readonly group: Group<CellResult>;
@@ -160,8 +159,6 @@ export class ChubbyServer {
       if (this.isDraining && call.type !== "keepAlive") return reply(responseTo({ type: "notMaster" }));
       if (GROWING.has(call.type) && this.quota.isExceededBy(this.marginOf(call)))
         return reply(refusal("quota", "the cell is full"));
-      const openList = this.isMaster ? openListIn(this.cell, call) : undefined;
-      if (openList !== undefined) return reply(refusal("badRequest", openList));
       this.ask(call, caller, (answer) => reply(() => responseTo(answer)));
     };
   }
