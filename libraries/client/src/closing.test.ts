@@ -10,6 +10,7 @@ import { until } from "@quorate/testkit/wait";
 
 import { connect, type Lock, QuorateError } from "./index.ts";
 import { JobKeys } from "./jobs/job-keys.ts";
+import { RunningWork } from "./running-work.ts";
 import { RecordingLogger } from "./suites/logger.fixture.ts";
 import { startNode, startZooKeeperNode } from "./suites/servers.fixture.ts";
 
@@ -247,5 +248,31 @@ test("without a timeout, close leaves running work alone for eight seconds", asy
     void q.close();
     await new Promise(setImmediate);
     assert.ok(timers.mock.calls.some((call) => call.arguments[1] === 8000));
+  });
+});
+
+test("the calls that a leader or a shared item has waiting do not begin after close", async () => {
+  for (const use of ["lead", "share"]) {
+    const q = connect(`memory://closing-waiting-${use}`);
+    const begun: number[] = [];
+    const work = async (): Promise<void> => {
+      const send = (mail: number) => q.lock("outbox", () => void (begun.push(mail), q.close()));
+      await Promise.allSettled([1, 2, 3].map(send));
+    };
+    await (use === "lead" ? q.lead("mailer", work) : q.share("mailers", ["a"], work));
+    await q.close();
+    assert.deepEqual(begun, [1], use);
+  }
+});
+
+test("a nested call waits on after close, but only until its work has to stop", async () => {
+  const [closing, stopping] = [new AbortController(), new AbortController()];
+  const running = new RunningWork(closing.signal, stopping.signal);
+  await running.admit("function").run(() => {
+    const { signal } = running.admit("function");
+    closing.abort();
+    assert.equal(signal.aborted, false);
+    stopping.abort();
+    assert.equal(signal.aborted, true);
   });
 });

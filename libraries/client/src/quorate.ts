@@ -690,8 +690,8 @@ export class Quorate {
     checkCall(options, known);
     const request = lockRequest(name, options, this.defaultValue);
     // The work that `close` lets finish may need further locks, but nothing begins that would go on for ever.
-    const isEndless = use === "lead" || use === "share" || use === "job";
-    const admission = this.runningWork.admit(isEndless ? "endless" : use === "acquire" ? "handle" : "function");
+    const kind = use === "job" ? "schedule" : use === "acquire" ? "handle" : "function";
+    const admission = this.runningWork.admit(use === "lead" || use === "share" ? "leader" : kind);
     const { signal: until, run: runWork } = admission;
     until.throwIfAborted();
     const wait = new Limit(options, { parent: until, lock: name, timers: this.clock.timers });

@@ -13,6 +13,8 @@ import { AsyncLocalStorage } from "node:async_hooks";
 interface Task {
   readonly owner: RunningWork;
   isRunning: boolean;
+  /** Whether `close` tells the work to stop at once, as it does for a leader. Only its later calls are then needed. */
+  readonly stepsDown?: boolean;
 }
 
 /** What one call that takes locks needs to know about its client's shutdown. */
@@ -47,13 +49,16 @@ export class RunningWork {
   }
 
   /** Call this in the context of the application's call, before any `await`. */
-  admit(use: "function" | "handle" | "endless"): Admission {
+  admit(use: "function" | "handle" | "schedule" | "leader"): Admission {
     const run: Admission["run"] = (work) => {
-      if (use !== "handle") return this.run(work);
+      if (use !== "handle") return this.run(work, use === "leader");
       return this.closing.aborted ? Promise.try(work) : this.hold(work);
     };
-    const own = [...runningTasks(), this.handles].filter(({ owner, isRunning }) => owner === this && isRunning);
-    if (use === "endless" || own.length === 0 || this.stopping.aborted) return { signal: this.closing, run, end() {} };
+    const tasks = runningTasks().filter(({ owner }) => owner === this);
+    const isDispensable = tasks.at(-1)?.stepsDown === true && !this.closing.aborted;
+    const own = [...(isDispensable ? [] : tasks), this.handles].filter(({ isRunning }) => isRunning);
+    const isEndless = use === "schedule" || use === "leader";
+    if (isEndless || own.length === 0 || this.stopping.aborted) return { signal: this.closing, run, end() {} };
     const call = new AbortController();
     this.nested.set(call, own);
     return { signal: call.signal, run, end: () => void this.nested.delete(call) };
@@ -71,8 +76,8 @@ export class RunningWork {
     }
   }
 
-  private async run<T>(work: () => T | Promise<T>): Promise<T> {
-    const task = { owner: this, isRunning: true };
+  private async run<T>(work: () => T | Promise<T>, stepsDown: boolean): Promise<T> {
+    const task = { owner: this, isRunning: true, stepsDown };
     try {
       return await context.run([...runningTasks(), task], work);
     } finally {
