@@ -120,3 +120,73 @@ test("a move leaves labelled versions behind only if the caller accepts that", a
   await from.moveTo(to, options);
   assert.equal(await to.content().text("page"), "signed");
 });
+
+test("a log that has been moved takes no more changes, but can still be read and moved", async (t) => {
+  const [from, to, next] = await Promise.all([start(t), start(t), start(t)]);
+  await from.replace("page", { text: "old" });
+  const update = (await from.content().read("page"))!;
+  await from.moveTo(to);
+  for (const change of [
+    () => from.content().write("page", { text: "new" }),
+    // An update that the log has may have come too late for the move.
+    () => from.content().apply("page", update),
+    () => from.replace("other", { text: "new" }),
+    () => from.delete("page"),
+    () => from.keep("page", "label"),
+    () => from.revoke("eve"),
+  ]) {
+    await assert.rejects(change(), { code: "refused", outcome: "never", message: /has been moved/ });
+  }
+  await assert.rejects(to.moveTo(from), { code: "refused", message: /target has been moved.*an empty log/ });
+  await from.moveTo(next);
+  for (const each of [from, to, next]) assert.equal(await each.content().text("page"), "old");
+  for (const each of [to, next]) await each.replace("page", { text: "new" });
+});
+
+test("a write that reaches the log after a move is not acknowledged", async (t) => {
+  const [from, to] = await Promise.all([start(t), start(t)]);
+  const { log } = Reflect.get(from, "server").gateway;
+  const [execute, held] = [log.execute.bind(log), [] as (() => void)[]];
+  t.mock.method(log, "execute", (...call: unknown[]) => held.push(() => execute(...call)), { times: 2 });
+  const writes = [from.content().write("page", { text: "late" }), from.delete("other")];
+  await until(() => held.length === 2);
+  await from.moveTo(to);
+  for (const release of held) release();
+  await Promise.all(writes.map((write) => assert.rejects(write, { outcome: "unknown" })));
+});
+
+test("a move that fails leaves its source in use", async (t) => {
+  const [from, to] = await Promise.all([start(t), start(t)]);
+  await from.replace("page", { text: "old" });
+  t.mock.method(Reflect.get(to, "server").gateway.editing, "quotaFault", () => ({ type: "full" }));
+  await assert.rejects(from.moveTo(to), /the storage is full/);
+  await from.replace("page", { text: "new" });
+});
+
+test("a move copies revocations", async (t) => {
+  const [from, to] = await Promise.all([start(t), start(t)]);
+  await from.revoke("eve");
+  await from.revoke({ document: "page" });
+  await from.moveTo(to);
+  const { revocations } = Reflect.get(to, "server").moveEnd.documents;
+  assert.ok(revocations.isRevoked({ user: "eve", epoch: 0 }));
+  assert.ok(revocations.isRevoked({ user: "ann", epoch: 0 }, "page"));
+});
+
+test("a move copies the pending exports, with their contexts", async (t) => {
+  const exported = new Map<string, unknown>();
+  const [from, to] = await Promise.all([
+    start(t, {
+      change: () => Promise.reject(new Error("down")),
+      logger: { ...console, warn() {}, info() {}, debug() {} },
+    }),
+    start(t, { change: ({ document, context }: DocumentChange) => void exported.set(document, context) }),
+  ]);
+  await from.content().write("plain", { text: "new" });
+  await from.content("ann", { tenant: "acme" }).write("page", { text: "new" });
+  await assert.rejects(from.delete("deleted", { context: { tenant: "other" } }), { outcome: "unknown" });
+  await from.moveTo(to);
+  await until(async () => (await to.undelivered()).length === 0);
+  const contexts = { plain: undefined, page: { tenant: "acme" }, deleted: { tenant: "other" } };
+  assert.deepEqual(Object.fromEntries(exported), contexts);
+});

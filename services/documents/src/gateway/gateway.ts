@@ -13,6 +13,7 @@ import { Editing, type EditOutcome } from "../rooms/editing.ts";
 import { Rooms, type RoomsOptions } from "../rooms/rooms.ts";
 import { Stateless, type StatelessOptions } from "../rooms/stateless.ts";
 import type { DocumentStore } from "../state/document-store.ts";
+import { isMoved, MOVED, untilMoved } from "../storage/moved-log.ts";
 import { Unloading, type UnloadingOptions } from "../storage/unloading.ts";
 import { Loading, type LoadingOptions } from "../storage/loading.ts";
 import { type Channel, CLOSE } from "../wire/channel.ts";
@@ -91,7 +92,12 @@ export class DocumentGateway {
     this.opener = new DocumentOpener(options, this.hooks, log, this.loading);
     this.stateless = new Stateless(options, this.rooms, this.hooks);
     this.feed = new ChangeFeed(options, this.hooks, log);
-    this.administration = new Administration({ ...options, loading: this.loading, feed: this.feed });
+    this.administration = new Administration({
+      ...options,
+      log: untilMoved(log, documents),
+      loading: this.loading,
+      feed: this.feed,
+    });
     documents.onAwaited = (name) => this.feed.onAwaited(name);
     documents.onDelivered = (receipt) => this.feed.onDelivered(receipt);
     documents.onUpdate = (name, update) => {
@@ -143,8 +149,9 @@ export class DocumentGateway {
       onStateless: (session, payload) => this.stateless.receive(session, payload),
     });
     this.connections.set(socket, connection);
-    if (options.log.fault === "") connection.start();
-    else socket.close(CLOSE.tryLater, options.log.fault);
+    const fault = isMoved(options.documents) ? MOVED : options.log.fault;
+    if (fault === "") connection.start();
+    else socket.close(CLOSE.tryLater, fault);
     return connection;
   }
 
@@ -187,6 +194,8 @@ export class DocumentGateway {
   }
 
   private checkRevoked(): void {
+    // Editors keep their unacknowledged edits, and send them again once they reach an instance with the new log.
+    if (isMoved(this.options.documents)) return this.disconnect(MOVED);
     const { revocations } = this.options.documents;
     for (const connection of this.connections.values()) connection.checkRevoked(revocations);
   }

@@ -9,6 +9,7 @@ import type { Clock, Outcome, Quota } from "@quorate/service";
 import { type DocumentLog, isRefused } from "../log/log.ts";
 import type { DocumentResult, Edit, EditResult } from "../state/commands.ts";
 import { type DocumentStore, TOO_LARGE } from "../state/document-store.ts";
+import { isMoved, MOVED, untilMoved } from "../storage/moved-log.ts";
 import { NextRun } from "./next-run.ts";
 
 export type EditOutcome =
@@ -99,8 +100,9 @@ export class Editing {
     return this.gathered.length + this.log.size > 0;
   }
 
-  /** Whether a document has everything in an update. */
+  /** Whether a document has everything in an update. A moved log never says so, because the new one may lack it. */
   includes(name: string, update: Uint8Array): boolean {
+    if (isMoved(this.documents)) return false;
     return this.mayBeCopy(name, update) && includes(this.read(name), update);
   }
 
@@ -146,7 +148,7 @@ export class Editing {
     if (refusal !== undefined) return finish(refusal);
     const restores = this.documents.documents.get(edit.name)?.restores ?? 0;
     this.quota.reserve(edit.update.length);
-    this.log.execute({ type: "write", ...edit, restores }, (outcome) => {
+    untilMoved(this.log, this.documents).execute({ type: "write", ...edit, restores }, (outcome) => {
       this.quota.release(edit.update.length);
       if (isRefused(outcome, "conflict")) onOutcome(undefined);
       else finish(outcome.type === "done" && outcome.result.type !== "edits" ? outcomeOf(outcome.result) : UNKNOWN);
@@ -185,6 +187,11 @@ export class Editing {
   private mayBeCopy(name: string, update: Uint8Array): boolean {
     const bytes = this.documents.documents.get(name)?.bytes ?? 0;
     return update.length <= SHORT_BYTES + COPY_RATIO * bytes;
+  }
+
+  /** Whether a move may have left the edit behind. A moved log still loads documents, because the move reads them. */
+  private isTooLate({ load }: Edit): boolean {
+    return load === undefined && isMoved(this.documents);
   }
 
   private schedule(): void {
@@ -226,9 +233,9 @@ export class Editing {
       // Remove each edit from the list before calling its `onOutcome`. If that throws, this callback runs again, and
       // then handles only the remaining edits.
       while (edits.length > 0) {
-        const { onOutcome } = edits.shift()!;
+        const { edit, onOutcome } = edits.shift()!;
         const result = results[at++];
-        onOutcome(result === undefined ? UNKNOWN : outcomeOf(result));
+        onOutcome(result === undefined || this.isTooLate(edit) ? UNKNOWN : outcomeOf(result));
       }
     });
   }
@@ -237,7 +244,9 @@ export class Editing {
    * Rejects an edit that would take too much memory or time. Such an edit must not reach the log, because every node
    * would then have to apply it, and again after each restart.
    */
-  private faultOf({ name, update, load }: Edit): EditOutcome | undefined {
+  private faultOf(edit: Edit): EditOutcome | undefined {
+    if (this.isTooLate(edit)) return { type: "refused", reason: MOVED };
+    const { name, update, load } = edit;
     try {
       const reason = this.documents.sizeFault(name, update, this.clock.now());
       if (reason !== "") return { type: "invalid", reason };

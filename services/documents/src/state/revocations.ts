@@ -45,6 +45,11 @@ export class Revocations {
     return [...this.last.user.values(), ...this.last.document.values()];
   }
 
+  /** Returns the epoch of a document's last revocation, or 0 if it has none. */
+  epochOf(document: string): number {
+    return this.last.document.get(document)?.epoch ?? 0;
+  }
+
   /** Returns when the user or the document was last revoked, or -Infinity if neither ever was. */
   lastMs(user: string, document: string): number {
     const both = [this.last.user.get(user), this.last.document.get(document)];
@@ -56,6 +61,6 @@ export class Revocations {
     if (author === undefined) return false;
     const { user, epoch } = author;
     if ((this.last.user.get(user)?.epoch ?? 0) > epoch) return true;
-    return (this.last.document.get(document)?.epoch ?? 0) > epoch;
+    return this.epochOf(document) > epoch;
   }
 }

@@ -4,7 +4,8 @@
  * whose tokens were revoked.
  *
  * A move never merges two histories, because neither log knows which of them is the later one. The target may have
- * only what an earlier attempt at the same move has copied.
+ * only what an earlier attempt at the same move has copied. The source takes no changes once the copying has begun
+ * (moved-log.ts).
  */
 
 import { includes } from "@quorate/crdt/document";
@@ -13,9 +14,10 @@ import type { Answer } from "../gateway/administration.ts";
 import type { DocumentGateway } from "../gateway/gateway.ts";
 import { copyOf } from "../hooks/readable.ts";
 import { STORAGE_FULL } from "../rooms/editing.ts";
-import type { Edit } from "../state/commands.ts";
+import type { DocumentCommand, Edit } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { type LoadFailure, NO_CONTENT } from "./loading.ts";
+import { isMoved, MARKS } from "./moved-log.ts";
 
 /** The log that a move reads or writes. */
 export interface MoveEnd {
@@ -40,6 +42,8 @@ interface MovedDocument {
   readonly isDeleted: boolean;
   /** Whether the `change` hook has yet to get the document. */
   readonly isUndelivered: boolean;
+  /** The context with which the `change` hook is to get it, as JSON. */
+  readonly context: string | undefined;
   /** Whether it was replaced, restored or deleted in this log, and not only copied or edited. */
   readonly wasReplaced: boolean;
 }
@@ -57,16 +61,36 @@ const USE_EMPTY_LOG =
 
 /** Copies the documents, deletions and revocations. It is safe to repeat after a failure. */
 export async function move(from: MoveEnd, to: MoveEnd, options: MoveOptions): Promise<Outcome> {
-  const { mayWrite, dropLabelledVersions } = options;
+  if (!(await catchUp(from, undefined))) return UNKNOWN;
+  // A move that is refused from the start must not interrupt the source's editors.
+  const checked = await check(from, to, options);
+  if (checked.type !== "done") return checked;
+  if (!options.mayWrite()) return UNKNOWN;
+  const wasMoved = isMoved(from.documents);
+  let outcome = wasMoved ? DONE : await execute(from, { type: "revokeDocument", document: MARKS.moved });
+  // The source may have changed between the check and the mark.
+  if (outcome.type === "done" && !wasMoved) outcome = await check(from, to, options);
+  if (outcome.type === "done") outcome = await copyAll(from, to, options);
+  if (outcome.type !== "done" && !wasMoved) await execute(from, { type: "revokeDocument", document: MARKS.resumed });
+  return outcome;
+}
+
+async function check(from: MoveEnd, to: MoveEnd, { mayWrite, dropLabelledVersions }: MoveOptions): Promise<Outcome> {
+  if (!(await catchUp(to, undefined))) return UNKNOWN;
   const [names, present] = await Promise.all([from.names(), to.names()]);
   const checks = [
     ...present.map((name) => () => checkHistory(name, from, to)),
     ...(dropLabelledVersions ? [] : names).map((name) => () => checkVersions(name, from)),
   ];
   const checked = await runAll(checks, mayWrite);
-  if (checked.type !== "done") return checked;
-  const { administration } = to.gateway;
-  const revocations = from.documents.revocations.all().map(({ scope, name }) => () => {
+  if (checked.type !== "done" || !isMoved(to.documents)) return checked;
+  return { type: "refused", reason: `the target has been moved itself: ${USE_EMPTY_LOG}` };
+}
+
+async function copyAll(from: MoveEnd, to: MoveEnd, { mayWrite }: MoveOptions): Promise<Outcome> {
+  const [{ administration }, names] = [to.gateway, await from.names()];
+  const all = from.documents.revocations.all().filter(({ name }) => name !== MARKS.moved && name !== MARKS.resumed);
+  const revocations = all.map(({ scope, name }) => () => {
     return scope === "user" ? administration.revoke(name) : administration.revokeDocument(name);
   });
   return runAll([...revocations, ...names.map((name) => () => copy(name, from, to))], mayWrite);
@@ -125,7 +149,8 @@ async function read(end: MoveEnd, name: string): Promise<Answer<MovedDocument | 
     if (!document.isUnloaded) {
       const { schema, isDeleted, restores } = document;
       const [update, isUndelivered] = [documents.read(name).encode(), documents.changes.pending.has(name)];
-      return { type: "done", value: { name, update, schema, isDeleted, isUndelivered, wasReplaced: restores > 0 } };
+      const [context, wasReplaced] = [documents.changes.contextOf(name), restores > 0];
+      return { type: "done", value: { name, update, schema, isDeleted, isUndelivered, context, wasReplaced } };
     }
     const failure = await new Promise<LoadFailure | undefined>((resolve) =>
       gateway.loading.prepare(name, undefined, resolve),
@@ -135,8 +160,8 @@ async function read(end: MoveEnd, name: string): Promise<Answer<MovedDocument | 
   }
 }
 
-async function write(to: MoveEnd, { name, update, schema, isDeleted, isUndelivered }: MovedDocument): Promise<Outcome> {
-  const { documents, gateway } = to;
+async function write(to: MoveEnd, document: MovedDocument): Promise<Outcome> {
+  const [{ documents }, { name, update, schema, isDeleted, isUndelivered, context }] = [to, document];
   if (!(await catchUp(to, name))) return UNKNOWN;
   if (documents.isDeleted(name)) return DONE;
   const latest = Math.max(schema, documents.documents.get(name)?.schema ?? 0);
@@ -145,19 +170,28 @@ async function write(to: MoveEnd, { name, update, schema, isDeleted, isUndeliver
   const load = { type: "row", unloads: documents.unloadsOf(name) } as const;
   const loaded = await store(to, { name, schema: 0, isFirst: false, update, load });
   if (loaded.type !== "done") return loaded;
-  // An edit sets the schema, and makes the `change` hook due.
-  if (!isDeleted && (schema > 0 || isUndelivered)) {
-    return store(to, { name, schema: latest, isFirst: false, update: NO_CONTENT });
+  if (isDeleted) {
+    const command = { type: "delete", name } as const;
+    return execute(to, context === undefined ? command : { type: "awaited", command, context });
   }
-  if (!isDeleted) return DONE;
+  if (schema === 0 && !isUndelivered) return DONE;
+  // An edit sets the schema, and makes the `change` hook due.
+  const edited = await store(to, { name, schema: latest, isFirst: false, update: NO_CONTENT });
+  if (edited.type !== "done" || context === undefined) return edited;
+  // A replacement that changes nothing gives the hook its context.
+  const restores = documents.documents.get(name)?.restores ?? 0;
+  return execute(to, { type: "awaited", command: { type: "replace", name, restores, update: NO_CONTENT }, context });
+}
+
+function execute({ gateway }: MoveEnd, command: DocumentCommand): Promise<Outcome> {
   return new Promise((resolve) =>
-    gateway.log.execute({ type: "delete", name }, (outcome) =>
+    gateway.log.execute(command, (outcome) =>
       resolve(outcome.type === "done" && outcome.result.type === "done" ? DONE : UNKNOWN),
     ),
   );
 }
 
-function catchUp({ gateway }: MoveEnd, name: string): Promise<boolean> {
+function catchUp({ gateway }: MoveEnd, name: string | undefined): Promise<boolean> {
   return new Promise((resolve) => gateway.log.catchUp(name, resolve));
 }
 
