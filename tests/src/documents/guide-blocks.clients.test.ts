@@ -227,19 +227,28 @@ test("a row that has only JSON or text is neither taken for an empty document no
   await pool.query("INSERT INTO pages (id, tree) VALUES ('json', $1), ('new', DEFAULT)", [tree]);
   await pool.query("INSERT INTO pages (id, tree, data) VALUES ('empty-update', $1, $2)", [tree, Buffer.of(0, 0)]);
   await pool.query("INSERT INTO pages (id, words) VALUES ('text', 'precious')");
+  // An editor writes an empty paragraph when somebody opens a page that was never imported.
+  const opened = new Y.Doc();
+  opened.getXmlFragment("default").insert(0, [new Y.XmlElement("paragraph")]);
+  const paragraph = Buffer.from(Y.encodeStateAsUpdate(opened));
+  await pool.query("INSERT INTO pages (id, tree, data) VALUES ('paragraph', $1, $2)", [tree, paragraph]);
+  await pool.query("INSERT INTO pages (id, words, data) VALUES ('paragraph-text', 'precious', $1)", [paragraph]);
   const hooks = postgresHooks(pool, { table: "pages", columns: { name: "id", json: "tree", text: "words" } });
   const change = (document: string) => hooks.change({ document, update: Uint8Array.of(0, 0), version: 1 });
-  for (const document of ["json", "text", "empty-update"]) {
+  for (const document of ["json", "text", "empty-update", "paragraph", "paragraph-text"]) {
     await assert.rejects(hooks.load({ document }), /has content in "tree" or "words", but none in "data"/);
     await assert.rejects(change(document), /import it first/);
   }
-  assert.equal(await postgres.sql("SELECT count(*)::int FROM pages p WHERE p::text LIKE '%precious%'"), 3);
+  assert.equal(await postgres.sql("SELECT count(*)::int FROM pages p WHERE p::text LIKE '%precious%'"), 5);
   assert.equal(await hooks.load({ document: "new" }), undefined);
   // The second call finds the empty update that the first has written.
   for (const _ of [1, 2]) await change("new");
+  await hooks.change({ document: "new", update: paragraph, version: 2 });
+  assert.deepEqual(await hooks.load({ document: "new" }), paragraph);
 
-  await runBlock(blockWith("data IS NULL", DATABASE), { Documents, pool, postgresHooks });
+  await runBlock(blockWith("importer.replace", DATABASE), { Documents, pool, postgresHooks });
   await pool.query("DROP SCHEMA quorate_documents CASCADE");
   const { content } = await startInstance(t, { database: pool, ...hooks });
-  for (const name of ["json", "empty-update"]) assert.deepEqual(await content.json(name), { default: tree });
+  for (const name of ["json", "empty-update", "paragraph"])
+    assert.deepEqual(await content.json(name), { default: tree });
 });

@@ -6,6 +6,7 @@
 import { includes } from "@quorate/crdt/document";
 import { checkOptionNames } from "@quorate/kernel";
 
+import { isBlank, isBlankUpdate } from "./blank.ts";
 import type { DocumentChange, LoadRequest } from "./hooks.ts";
 import { copyOf, type ReadableContent, withContent } from "./readable.ts";
 
@@ -75,7 +76,9 @@ export function postgresHooks(
   const places = written.map((_, index) => `$${index + 2}`).join();
   // Base64 is a third shorter than the hexadecimal form in which the driver would receive the bytes.
   const select = `SELECT xmin::text, CASE WHEN xmin::text <> $2 THEN encode(${data}, 'base64') END AS data,
-    ${needsImport(data, others)} AS "needsImport" FROM ${table} WHERE ${name} = $1`;
+    ${hasContent(others)} AS "hasOthers", coalesce(length(${data}), 0) AS length FROM ${table} WHERE ${name} = $1`;
+  const selectOthers = `SELECT ${forms.map((form, at) => `${others[at]}::text AS "${form}"`).join()} FROM ${table}
+    WHERE ${name} = $1 AND xmin::text = $2`;
   const insert = `INSERT INTO ${table} (${name}, ${written.join()}) VALUES ($1, ${places})
     ON CONFLICT (${name}) DO NOTHING RETURNING xmin::text`;
   const replace = `UPDATE ${table} SET (${written.join()}) = ROW(${places})
@@ -92,10 +95,18 @@ export function postgresHooks(
   const rowOf = async (document: string, xmin = ""): Promise<Row | undefined> => {
     const { rows } = await database.query(select, [document, xmin]);
     const found = rows[0] as SelectedRow | undefined;
-    if (found?.needsImport === true) {
+    if (found === undefined) return undefined;
+    const row = { xmin: found.xmin, data: found.data ? Buffer.from(found.data, "base64") : null };
+    // An update of two bytes is empty.
+    let needsImport = found.hasOthers === true && Number(found.length) <= 2;
+    if (found.hasOthers === true && !needsImport && row.data !== null && isBlankUpdate(row.data)) {
+      const [other] = (await database.query(selectOthers, [document, row.xmin])).rows as (OtherColumns | undefined)[];
+      needsImport = !isBlank([JSON.parse(other?.json ?? "null"), other?.text]);
+    }
+    if (needsImport) {
       throw new Error(`the row of ${document} has content in ${others.join(" or ")}, but none in ${data}: ${IMPORT}`);
     }
-    return found && { ...found, data: found.data ? Buffer.from(found.data, "base64") : null };
+    return row;
   };
   return {
     load: async ({ document }) => (await rowOf(document))?.data ?? undefined,
@@ -143,14 +154,17 @@ interface SelectedRow {
   /** The content in Base64. */
   readonly data: string | null;
   readonly xmin: string;
-  readonly needsImport: boolean | null;
+  /** The content's length in bytes. */
+  readonly length: number;
+  /** Whether the `json` or the `text` column has a value. */
+  readonly hasOthers: boolean | null;
 }
 
-/** Returns the SQL condition for a row whose only content is in the `others` columns, which the hooks only write. */
-function needsImport(data: string, others: readonly string[]): string {
-  const hasContent = others.map((column) => `${column}::text NOT IN ('', '{}', 'null')`).join(" OR ") || "false";
-  // An update of two bytes is empty.
-  return `CASE WHEN length(${data}) > 2 THEN false ELSE ${hasContent} END`;
+type OtherColumns = Partial<Record<keyof ReadableContent, string | null>>;
+
+/** Returns the SQL condition for a row that has a value in one of the `others` columns, which the hooks only write. */
+function hasContent(others: readonly string[]): string {
+  return others.map((column) => `${column}::text NOT IN ('', '{}', 'null')`).join(" OR ") || "false";
 }
 
 /**
