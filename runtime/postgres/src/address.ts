@@ -29,6 +29,8 @@ export interface Server {
   readonly endpoint: string;
   /** The server's URL with its password, or undefined if a pool was given. */
   readonly url?: URL;
+  /** The application's pool, if one was given. */
+  readonly pool?: PostgresPool;
   /** Returns the options for a new `pg.Client`. */
   readonly settings: () => Settings;
 }
@@ -122,15 +124,16 @@ function serverOfUrl(url: URL, tls?: ClientTls): Server {
 }
 
 /**
- * Takes a pool's settings, but none of its connections. Otherwise a full pool would keep leases from being renewed, and
- * transactions that wait for a lock could occupy the connection that its holder needs. The pool's `connect` listeners
- * are not run, because nobody awaits their queries, so closing a connection under one would end the process with an
- * unhandled rejection.
+ * Takes a pool's settings, but runs no call on its connections. Otherwise a full pool would keep leases from being
+ * renewed, and transactions that wait for a lock could occupy the connection that its holder needs. The pool's
+ * `connect` listeners are not run, because nobody awaits their queries, so closing a connection under one would end the
+ * process with an unhandled rejection.
  */
 function serverOfPool(pool: PostgresPool): Server {
   const options: Settings = pool.options;
   return {
     endpoint: endpointOf(options),
+    pool,
     // The pool hides its password from the spread operator.
     settings: () => ({ ...options, password: options.password }),
   };

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
+import { once } from "node:events";
 import { after, before, test, type TestContext } from "node:test";
 
 import { DOCUMENT_TABLES } from "@quorate/documents/tables";
@@ -212,6 +213,28 @@ test("a move to a disk and back keeps documents, schemas, deletions and revocati
   assert.equal(await back.content.text("deleted"), "new");
 });
 
+test("an instance that still runs during a move acknowledges only what the target has", async (t) => {
+  const { database } = await legacyDatabase(t);
+  const [running, from] = [await startInstance(t, { database }), await startInstance(t, { database })];
+  const to = await startInstance(t, { dataDir: temporaryDirectory(t) });
+  let [acknowledged, isMoved] = [0, false];
+  const write = async (): Promise<void> => {
+    for (let isLast = false; !isLast; acknowledged++) {
+      isLast = isMoved;
+      await running.content.write("page", { text: `${acknowledged + 1}` });
+    }
+  };
+  const refused = assert.rejects(write(), /moved/);
+  await until(() => acknowledged > 0);
+  await from.documents.moveTo(to.documents);
+  isMoved = true;
+  await refused;
+  assert.ok(Number(await to.content.text("page")) >= acknowledged);
+  await assert.rejects(running.documents.delete("page"), /has been moved/);
+  const socket = new WebSocket(`ws://${running.address}/documents/page`);
+  assert.match(((await once(socket, "close"))[0] as CloseEvent).reason, /has been moved/);
+});
+
 test("a connection that chooses its own search path is refused, for keys and for documents", async (t) => {
   const { database, sql } = await legacyDatabase(t);
   await sql("CREATE SCHEMA staging AUTHORIZATION app");
@@ -227,6 +250,8 @@ test("a connection that chooses its own search path is refused, for keys and for
   for (const address of [
     withOptions("-c search_path=staging"),
     withOptions("--search-path=missing"),
+    withOptions("-c search_path=missing,public"),
+    poolWith({}).on("connect", (client) => void client.query("SET search_path = staging")),
     poolWith({ options: "-c search_path=staging,public" }),
     poolWith({ onConnect: (client: pg.Client) => client.query("SET search_path = staging") }),
   ]) {
@@ -237,7 +262,13 @@ test("a connection that chooses its own search path is refused, for keys and for
 
   // A default of the role or the database is the same for all who log in as that role.
   await sql(`ALTER ROLE app IN DATABASE ${new URL(database).pathname.slice(1)} SET search_path = staging`);
-  for (const address of [database, withOptions("-c work_mem=8MB"), withOptions("-c search_path=public,staging")]) {
+  for (const address of [
+    database,
+    withOptions("-c work_mem=8MB"),
+    withOptions("-c search_path=public,staging"),
+    withOptions('-c search_path="$user",public'),
+    poolWith({}).on("connect", (client) => void client.query("SET work_mem = '8MB'")),
+  ]) {
     await using q = connect(address);
     assert.equal(await q.get("environment"), "production");
   }
