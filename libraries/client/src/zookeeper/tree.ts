@@ -120,5 +120,6 @@ export function expectOk({ code }: Reply): void {
 
 export function refusal(code: number): QuorateError {
   const [name] = Object.entries(Code).find(([, each]) => each === code) ?? ["error"];
-  return new QuorateError("refused", `ZooKeeper has refused the call: ${name} (${code})`);
+  const remedy = code === Code.noAuth ? ": grant this client the permissions cdrw on the key and on its directory" : "";
+  return new QuorateError("refused", `ZooKeeper has refused the call: ${name} (${code})${remedy}`);
 }
