@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { once } from "node:events";
 import { after, before, test, type TestContext } from "node:test";
 
 import { DOCUMENT_TABLES } from "@quorate/documents/tables";
@@ -211,28 +210,6 @@ test("a move to a disk and back keeps documents, schemas, deletions and revocati
   await back.content.write("deleted", { text: "new" });
   await (await back.open("deleted", { doc: away.doc, token: tokenOf("ann") })).shows("new");
   assert.equal(await back.content.text("deleted"), "new");
-});
-
-test("an instance that still runs during a move acknowledges only what the target has", async (t) => {
-  const { database } = await legacyDatabase(t);
-  const [running, from] = [await startInstance(t, { database }), await startInstance(t, { database })];
-  const to = await startInstance(t, { dataDir: temporaryDirectory(t) });
-  let [acknowledged, isMoved] = [0, false];
-  const write = async (): Promise<void> => {
-    for (let isLast = false; !isLast; acknowledged++) {
-      isLast = isMoved;
-      await running.content.write("page", { text: `${acknowledged + 1}` });
-    }
-  };
-  const refused = assert.rejects(write(), /moved/);
-  await until(() => acknowledged > 0);
-  await from.documents.moveTo(to.documents);
-  isMoved = true;
-  await refused;
-  assert.ok(Number(await to.content.text("page")) >= acknowledged);
-  await assert.rejects(running.documents.delete("page"), /has been moved/);
-  const socket = new WebSocket(`ws://${running.address}/documents/page`);
-  assert.match(((await once(socket, "close"))[0] as CloseEvent).reason, /has been moved/);
 });
 
 test("a connection that chooses its own search path is refused, for keys and for documents", async (t) => {

@@ -98,7 +98,7 @@ export function postgresHooks(
     if (found === undefined) return undefined;
     const row = { xmin: found.xmin, data: found.data ? Buffer.from(found.data, "base64") : null };
     // An update of two bytes is empty.
-    let needsImport = found.hasOthers === true && Number(found.length) <= 2;
+    let needsImport = found.hasOthers === true && found.length <= 2;
     if (found.hasOthers === true && !needsImport && row.data !== null && isBlankUpdate(row.data)) {
       const [other] = (await database.query(selectOthers, [document, row.xmin])).rows as (OtherColumns | undefined)[];
       needsImport = !isBlank([JSON.parse(other?.json ?? "null"), other?.text]);
