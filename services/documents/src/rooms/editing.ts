@@ -9,7 +9,7 @@ import type { Clock, Outcome, Quota } from "@quorate/service";
 import { type DocumentLog, isRefused } from "../log/log.ts";
 import type { DocumentResult, Edit, EditResult } from "../state/commands.ts";
 import { type DocumentStore, TOO_LARGE } from "../state/document-store.ts";
-import { isMoved, MOVED, untilMoved } from "../storage/moved-log.ts";
+import { isMoved, MOVED } from "../storage/moved-log.ts";
 import { NextRun } from "./next-run.ts";
 
 export type EditOutcome =
@@ -37,6 +37,7 @@ const SHORT_BYTES = 8 << 20;
  */
 const COPY_RATIO = 8;
 const UNKNOWN: EditOutcome = { type: "unknown", reason: "the edits could not be stored in time" };
+const OVERTAKEN: EditOutcome = { type: "unknown", reason: "the log was moved while the edits were being stored" };
 /**
  * The most work that merging one edit may take, counted in comparisons with concurrent insertions. An edit that might
  * need more is first tried on a copy of the document. That takes over a second for a large document, so the limit is
@@ -148,9 +149,10 @@ export class Editing {
     if (refusal !== undefined) return finish(refusal);
     const restores = this.documents.documents.get(edit.name)?.restores ?? 0;
     this.quota.reserve(edit.update.length);
-    untilMoved(this.log, this.documents).execute({ type: "write", ...edit, restores }, (outcome) => {
+    this.log.execute({ type: "write", ...edit, restores }, (outcome) => {
       this.quota.release(edit.update.length);
-      if (isRefused(outcome, "conflict")) onOutcome(undefined);
+      if (this.isTooLate(edit)) finish(OVERTAKEN);
+      else if (isRefused(outcome, "conflict")) onOutcome(undefined);
       else finish(outcome.type === "done" && outcome.result.type !== "edits" ? outcomeOf(outcome.result) : UNKNOWN);
     });
   }
@@ -235,7 +237,8 @@ export class Editing {
       while (edits.length > 0) {
         const { edit, onOutcome } = edits.shift()!;
         const result = results[at++];
-        onOutcome(result === undefined || this.isTooLate(edit) ? UNKNOWN : outcomeOf(result));
+        if (this.isTooLate(edit)) onOutcome(OVERTAKEN);
+        else onOutcome(result === undefined ? UNKNOWN : outcomeOf(result));
       }
     });
   }
