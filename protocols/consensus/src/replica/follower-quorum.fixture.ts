@@ -16,7 +16,8 @@ import type { ReplicaRequest, ReplicaVocabulary } from "./messages.ts";
 import { NodeReplica } from "./node-replica.ts";
 
 export type Vocabulary = ReplicaVocabulary<VirtualLogVocabulary, number>;
-export class Member extends NodeReplica<VirtualLogVocabulary, number> {}
+export type Member = NodeReplica<VirtualLogVocabulary, number>;
+export const Member: typeof NodeReplica<VirtualLogVocabulary, number> = NodeReplica;
 
 const NEW_MESSAGES: ReadonlySet<string> = new Set(["synced", "syncWanted", "vouchRequest", "vouch"]);
 const LEARNER = "learner";
