@@ -70,7 +70,7 @@ export const LOCK_MODELS: readonly LockRow[] = [
     "a lock that is asked for with its open is held once, or not at all if the client gives up",
     { retries: 1, oneRequest: 1 },
     ["held"],
-    [[lock]],
+    [[lock], [lock]],
   ),
   row(
     "leases",
