@@ -8,7 +8,7 @@
  *
  * A client that is far from the front watches only one entry before it. So a handover wakes the next waiter, and the
  * one after that reads the queue, however many clients wait. Semaphores are the exception, because no single entry
- * blocks their waiters.
+ * blocks their waiters. If the entry of a distant waiter is deleted, it finds that out at its next read.
  */
 
 import { detached, hasCode, QuorateError } from "@quorate/calls";

@@ -506,7 +506,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
       case "arriving":
         return this.holdsUpCommit(request.at) ? this.leadership?.commits.onArriving() : undefined;
       case "waiting":
-        return this.progress.get(request.at)?.waitUntil(ctx.now + this.config.heartbeatMs, request.counts);
+        return this.progress.get(request.at)?.waitUntil(ctx.now + this.config.heartbeatMs);
       case "counted":
         return this.commitTo(ctx, request.index);
       case "committed":

@@ -67,8 +67,7 @@ export class Pacer {
 
   /** Whether the leader may now send a member the entries and the commit index that it lacks. */
   maySend(progress: Progress, now: number): boolean {
-    const waits = now < progress.waitsUntil;
-    if (!this.isThrifty || progress.state !== "replicate" || (waits && !progress.counts)) return true;
-    return (waits || progress.isInQuorum) && progress.next <= this.lastIndex;
+    if (!this.isThrifty || progress.state !== "replicate" || now < progress.waitsUntil) return true;
+    return progress.isInQuorum && progress.next <= this.lastIndex;
   }
 }

@@ -50,8 +50,6 @@ export class Progress {
   confirmsReads = true;
   /** Until this time nothing is held back from the member, because its users wait for answers (log-L11). */
   waitsUntil: number = -Infinity;
-  /** Whether the waiting member finds out by itself which entries are committed. */
-  counts = false;
   /**
    * A member catches up in rounds (Ongaro's dissertation, §4.2.1). Each round ends when the member has all entries that
    * the leader had at the round's beginning. This is the last of those entries, or undefined while the member has the
@@ -117,9 +115,8 @@ export class Progress {
   }
 
   /** Records that the member's users wait for answers, so that nothing is held back from it until `time`. */
-  waitUntil(time: number, counts: boolean): void {
+  waitUntil(time: number): void {
     this.waitsUntil = time;
-    this.counts = counts;
   }
 
   /** Whether appends are in flight. */

@@ -58,10 +58,9 @@ export type LogRequest =
   | { readonly type: "arriving"; readonly at: NodeId }
   /**
    * A hint: the member `at` has passed on a command or a read, and waits for the entries that answer it. A leader then
-   * holds no messages back from that member (log-L11). With `counts`, the member finds out by itself which entries are
-   * committed, and waits only for the entries. Not answered.
+   * holds no messages back from that member (log-L11). Not answered.
    */
-  | { readonly type: "waiting"; readonly at: NodeId; readonly counts: boolean }
+  | { readonly type: "waiting"; readonly at: NodeId }
   /**
    * The caller has found out that the entries up to `index` are committed (log-D16). `index` is at most the log's
    * `heldIndex`. Not answered.

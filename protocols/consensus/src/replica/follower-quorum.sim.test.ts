@@ -6,7 +6,6 @@ import type { NodeId } from "@quorate/kernel";
 import { ENGINE_NAMES, SimulatedGroup } from "../simulated-group.fixture.ts";
 import { Member, runGroup, type RunOptions } from "./follower-quorum.fixture.ts";
 import { type CountedLog, FollowerQuorum } from "./follower-quorum.ts";
-import type { PartContext, Synced } from "./messages.ts";
 
 const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 6);
 const ONE_WAY_MS = 10;
@@ -53,6 +52,31 @@ for (const engine of ENGINE_NAMES) {
     }
   });
 
+  test(`${engine}: reads go on while a write waits for the leader's disk`, () => {
+    const group = new SimulatedGroup(engine, { latencyMs });
+    const { leader, simulation } = group;
+    const [follower, down] = group.nodes.filter((node) => node !== leader);
+    simulation.crash(down!);
+    simulation.stall(leader);
+    const write = group.write(follower!);
+    simulation.runFor(50);
+    const reads = [leader, follower!].map((node) => group.read(node, "linearizable"));
+    simulation.runFor(200);
+    assert.deepEqual([write.isExecuted, ...reads.map(({ length }) => length)], [false, 0, 0]);
+  });
+
+  test(`${engine}: a follower's reads do not wait for the leader's large writes`, () => {
+    const group = new SimulatedGroup(engine, { latencyMs, bytesPerMs: 1000 });
+    const follower = group.nodes.find((node) => node !== group.leader)!;
+    group.read(follower, "linearizable");
+    group.simulation.runFor(30);
+    const write = group.write(group.leader, 1_000_000);
+    group.simulation.runFor(20);
+    const read = group.read(follower, "linearizable");
+    group.simulation.runFor(50);
+    assert.deepEqual([write.isExecuted, read.length], [false, 0]);
+  });
+
   test(`${engine}: with lease reads, followers take the ordinary path`, () => {
     const group = new SimulatedGroup(engine, { latencyMs, log: { leaseReads: true } });
     const follower = group.nodes.find((node) => node !== group.leader)!;
@@ -78,10 +102,9 @@ function withQuorum(Quorum: typeof FollowerQuorum): typeof Member {
 }
 
 class AnnouncesBeforeSync extends FollowerQuorum {
-  protected override send(ctx: PartContext, to: NodeId, message: Synced, role: CountedLog["role"]): void {
-    if (role !== "leader") return super.send(ctx, to, message, role);
-    this.announced = message.index;
-    ctx.sendEagerly(to, message);
+  override report(...[ctx, ...rest]: Parameters<FollowerQuorum["report"]>): void {
+    super.report(ctx, ...rest);
+    this.announce(ctx, Number.MAX_SAFE_INTEGER);
   }
 }
 

@@ -24,14 +24,11 @@ export type CountedLog = Pick<
   "role" | "leader" | "view" | "heldIndex" | "commitIndex" | "configuration" | "peers" | "isQuorum" | "reachedByQuorum"
 >;
 
-/** For this long after a follower's last command or read, the leader tells it about each sync. */
-const WAITING_MS = 100;
-
-/** A follower whose users wait for entries, as the leader sees it. */
-interface Waiter {
-  readonly until: number;
-  /** The last entry that it was told about. */
-  told: Index;
+/** The leader's entries up to `index`, about which `followers` are told once its disk has reached `position`. */
+interface Announcement {
+  readonly position: Position;
+  readonly index: Index;
+  readonly followers: readonly NodeId[];
 }
 
 /** One of a follower's requests for a read index. */
@@ -48,7 +45,6 @@ export class FollowerQuorum {
    * not know that it is committed. So no read index may be lower, whether or not there is still a view (replica-S37).
    */
   announced: Index = 0;
-  private readonly waiters: Map<NodeId, Waiter> = new Map();
   /** The members that wait for a command of their own, and get a report in this turn of the event loop. */
   private readonly due: Set<NodeId> = new Set();
 
@@ -58,6 +54,8 @@ export class FollowerQuorum {
   private readonly synced: Map<NodeId, Index> = new Map();
   /** This follower's entries that are not counted yet, each with the position at which it is durable. */
   private writes: { readonly position: Position; readonly index: Index }[] = [];
+  /** What this leader announces when its writes are complete, oldest first. */
+  private announcements: Announcement[] = [];
   protected readonly rounds: Map<number, Round> = new Map();
   /** The place in the list of voters from which this follower picks the members that vouch. */
   private firstHelper = 0;
@@ -65,7 +63,6 @@ export class FollowerQuorum {
   /** A new leader serves no read until it has committed everything that an earlier one has announced. */
   onRole(): void {
     this.announced = 0;
-    this.waiters.clear();
   }
 
   /** Forgets what was counted in another view. Returns whether reads have lost their requests by that. */
@@ -75,6 +72,7 @@ export class FollowerQuorum {
     this.view = view;
     this.synced.clear();
     this.writes = [];
+    this.announcements = [];
     this.rounds.clear();
     return hadRounds;
   }
@@ -101,42 +99,41 @@ export class FollowerQuorum {
 
   // Commands.
 
-  /** Makes this leader tell `follower` about each sync for a while. The two must be a quorum. */
-  addWaiter(follower: NodeId, now: number): void {
-    this.waiters.set(follower, { until: now + WAITING_MS, told: this.waiters.get(follower)?.told ?? 0 });
-  }
-
   /** Makes this member tell `follower` once how far its disk is. */
   reportTo(follower: NodeId): void {
     this.due.add(follower);
   }
 
   /**
-   * Sends the reports that are due. Call it after the log has persisted and sent the turn's entries. `send` holds each
-   * report until those are durable (K4), which is what makes it true.
+   * Prepares the reports that are due. Call it after the log has persisted and sent the turn's entries.
+   * @param position - The position of the log's last record in this turn, if it has written one.
    */
-  report(ctx: PartContext, log: CountedLog, reports: Reports): void {
-    const { due, waiters } = this;
-    if (due.size === 0 && waiters.size === 0) return;
-    const { heldIndex: index, role } = log;
-    const view = index > log.commitIndex ? log.view : undefined;
-    if (view === undefined) return due.clear();
-    const message = { type: "synced", view, index } as const;
-    for (const follower of due) {
-      this.send(ctx, follower, message, role);
-      if (role === "leader") this.askHelpers(ctx, log, follower, reports);
-    }
-    due.clear();
-    for (const [follower, waiter] of waiters) {
-      if (ctx.now >= waiter.until || !reports.countsQuorums(follower)) waiters.delete(follower);
-      else if (waiter.told < index) this.send(ctx, follower, message, role);
-      waiter.told = index;
-    }
+  report(ctx: PartContext, log: CountedLog, reports: Reports, position: Position | undefined): void {
+    if (this.due.size === 0) return;
+    const followers = [...this.due];
+    this.due.clear();
+    const { heldIndex: index, view } = log;
+    if (view === undefined || view !== this.view || index <= log.commitIndex) return;
+    // `send` holds a follower's report until its entries are durable (K4), which is what makes it true.
+    if (log.role !== "leader") return followers.forEach((to) => ctx.send(to, { type: "synced", view, index }));
+    if (position === undefined) return;
+    this.announcements.push({ position, index, followers });
+    for (const to of followers) if (!this.isPair(log, ctx.self, to)) this.askHelpers(ctx, log, to, reports);
   }
 
-  protected send(ctx: PartContext, to: NodeId, message: Synced, role: CountedLog["role"]): void {
-    if (role === "leader") this.announced = message.index;
-    ctx.send(to, message);
+  /**
+   * Announces the entries that this leader's disk has synced. Reads wait for announced entries, so an earlier
+   * announcement would let a disk that hangs block them.
+   */
+  announce(ctx: PartContext, position: Position): void {
+    const { announcements, view } = this;
+    if (view === undefined) return;
+    while ((announcements[0]?.position ?? Infinity) <= position) {
+      const { index, followers } = announcements.shift()!;
+      this.announced = index;
+      // Send without waiting for later records, because these entries are durable.
+      for (const to of followers) ctx.sendEagerly(to, { type: "synced", view, index });
+    }
   }
 
   /** Asks the members that are furthest to report to `follower`, because those get entries at once (log-L11). */
@@ -214,7 +211,8 @@ export class FollowerQuorum {
     round.vouchers.add(from);
     if (from !== log.leader) return 0;
     round.index = index;
-    return Math.min(commit, log.heldIndex);
+    // Up to the read index, the leader's entries are committed or announced.
+    return Math.max(Math.min(commit, log.heldIndex), this.count(log, from, index));
   }
 
   /** Called for an answer on the ordinary path. If that was quicker, other members get the next request. */

@@ -308,6 +308,7 @@ export class NodeReplica<L extends LogVocabulary, R> extends Replica<L, R> {
   override onDurable(ctx: Ctx<L, R>, position: Position): void {
     super.onDurable(ctx, position);
     this.checkView();
+    this.quorum.announce(ctx, position);
     this.commitTo(ctx, this.quorum.onDurable(this.log, ctx.self, position));
   }
 
@@ -321,8 +322,8 @@ export class NodeReplica<L extends LogVocabulary, R> extends Replica<L, R> {
     if (this.machine.external?.pausesForSnapshots === true) this.onIdleInTurns(ctx);
     else super.onIdle(ctx);
     if (this.unnotedPosition !== undefined) this.quorum.onWritten(this.log, this.unnotedPosition);
+    this.quorum.report(ctx, this.log, this.reports, this.unnotedPosition);
     this.unnotedPosition = undefined;
-    this.quorum.report(ctx, this.log, this.reports);
     // A new checkpoint replaces all records, including the one with the commit index. That index may be ahead of the
     // checkpoint's state, so it has to be persisted again.
     if (checkpoints.lastState !== before) this.storedCommit.index = 0;
@@ -381,12 +382,11 @@ export class NodeReplica<L extends LogVocabulary, R> extends Replica<L, R> {
   }
 
   protected override onWaiting(ctx: Ctx<L, R>, at: NodeId, isCommand: boolean): void {
-    const { log, quorum } = this;
-    const isAble = log.role === "leader" && this.reports.countsQuorums(at) && votes(log.configuration, at);
-    const counts = isAble && log.view !== undefined && quorum.isPair(log, ctx.self, at);
-    if (counts) quorum.addWaiter(at, ctx.now);
-    else if (isAble && isCommand) quorum.reportTo(at);
-    this.tellLog(ctx, { type: "waiting", at, counts });
+    super.onWaiting(ctx, at, isCommand);
+    const { log } = this;
+    // Announce nothing for a mere reader, because all reads have to wait for the announced entries.
+    if (!isCommand || log.role !== "leader" || !votes(log.configuration, at)) return;
+    if (this.reports.countsQuorums(at)) this.quorum.reportTo(at);
   }
 
   protected override requestReadIndex(ctx: Ctx<L, R>, leader: NodeId, round: number): void {

@@ -446,7 +446,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
 
   /** Called when another member has passed on a command or a read, and waits for the entries that answer it. */
   protected onWaiting(ctx: Ctx<L, R>, at: NodeId, _isCommand: boolean): void {
-    this.tellLog(ctx, { type: "waiting", at, counts: false });
+    this.tellLog(ctx, { type: "waiting", at });
   }
 
   /** Passes a leader-only request to this node's log, which rejects it if this node does not lead. */
