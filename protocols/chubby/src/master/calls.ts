@@ -31,7 +31,7 @@ export type Read =
   | { readonly type: "lock"; readonly path: string }
   | { readonly type: "check"; readonly sequencer: string };
 
-export interface OpenCall extends OpenOp {
+interface OpenCall extends OpenOp {
   /** If given, the call also asks for the file's lock in this mode, and its answer is `requested`. */
   readonly mode?: LockMode | undefined;
 }

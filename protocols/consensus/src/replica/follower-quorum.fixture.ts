@@ -15,7 +15,7 @@ import { Journal } from "./journal.ts";
 import type { ReplicaRequest, ReplicaVocabulary } from "./messages.ts";
 import { NodeReplica } from "./node-replica.ts";
 
-export type Vocabulary = ReplicaVocabulary<VirtualLogVocabulary, number>;
+type Vocabulary = ReplicaVocabulary<VirtualLogVocabulary, number>;
 export type Member = NodeReplica<VirtualLogVocabulary, number>;
 export const Member: typeof NodeReplica<VirtualLogVocabulary, number> = NodeReplica;
 
