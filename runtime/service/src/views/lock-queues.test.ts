@@ -57,7 +57,7 @@ test("shared entries hold a lock together, up to the first exclusive one", () =>
 test("each entry holds the lock by its own number of permits, as it does for the client", () => {
   assert.equal(described(queued("s1", "s2", "s3")), "shared, s1 s2, s3");
   assert.equal(described(queued("s1", "w2")), "shared, s1, w2");
-  assert.equal(described(queued("w1", "s2", "s3")), "exclusive, w1 s2, s3");
+  assert.equal(described(queued("w1", "s2", "s3")), "exclusive, w1, s2 s3", "a semaphore waits for a lock");
 });
 
 test("of a long queue, only the first participants are described", () => {
