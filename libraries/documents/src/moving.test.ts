@@ -128,7 +128,7 @@ test("a log that has been moved takes no more changes, but can still be read and
   await from.moveTo(to);
   for (const change of [
     () => from.content().write("page", { text: "new" }),
-    // An update that the log has may have come too late for the move.
+    // The log has stored this update, but perhaps only after the move had copied the document.
     () => from.content().apply("page", update),
     () => from.replace("other", { text: "new" }),
     () => from.delete("page"),

@@ -80,7 +80,7 @@ export function withKept<S extends ServiceSettings>(settings: S, kept: KeptSetti
   return { ...settings, serviceSettings, kept: { accessFlags } };
 }
 
-/** Whether a cluster has had Chubby's tokens since a release that still admitted clients without one. */
+/** Whether the cluster got its file of Chubby tokens under a release that also admitted clients without a token. */
 export function keepsChubbyOpen({ accessFlags }: KeptSettings): boolean {
   return accessFlags.includes(CHUBBY_TOKENS) && !accessFlags.includes(CHUBBY_CLOSED);
 }

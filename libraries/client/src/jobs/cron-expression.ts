@@ -63,7 +63,7 @@ export function expressionOf(fields: readonly string[]): Expression {
   }
 }
 
-/** Lets all schedules with the same text share what was read from it, for as long as any of them exists. */
+/** Caches the results of `read` by their text. An entry is dropped once no schedule refers to it any more. */
 function sharedByText<T extends object>(read: (text: string) => T): (text: string) => T {
   const known = new Map<string, WeakRef<T>>();
   const collected = new FinalizationRegistry<string>((text) => {

@@ -1,4 +1,7 @@
-/** A lock in the database that commits first guards the earlier ones too, although it is freed before they commit. */
+/**
+ * The last database in `participants` commits first, and frees its locks before the others have committed. These tests
+ * check that the next holder of such a lock still sees what the previous holder has written in the other databases.
+ */
 
 import assert from "node:assert/strict";
 import { beforeEach, test, type TestContext } from "node:test";

@@ -79,7 +79,7 @@ export interface OpenOp {
 export type CellOp =
   /** Makes a node the master, in a new epoch. */
   | { readonly type: "lead" }
-  /** The cell continues from older data. Raises its generations and its epoch, and ends all sessions (replica-S35). */
+  /** Follows a restore or a recovery. Raises the generations and the epoch, and ends all sessions (replica-S35). */
   | { readonly type: "fence"; readonly floor: number }
   | { readonly type: "begin"; readonly session: string }
   /** Ends sessions. `isAbnormal` means that their clients were lost, so lock-delays apply to their locks. */

@@ -70,7 +70,7 @@ export type ServerCommand =
   | { readonly type: "reconfigure"; readonly config: string; readonly version: number }
   /** Replaces the text of `/zookeeper/config` unconditionally. */
   | { readonly type: "configure"; readonly config: string }
-  /** The ensemble continues from older data. Raises the zxid, and ends all sessions (replica-S35). */
+  /** Follows a restore or a recovery. Raises the zxid, and ends all sessions (replica-S35). */
   | { readonly type: "fence"; readonly floor: number };
 
 export const serverCommand: Codec<ServerCommand> = union<ServerCommand>({
