@@ -112,8 +112,8 @@ async function withClient<T>(flags: ClientFlags, run: (client: KeySpace) => Prom
     return await run(client);
   } catch (error) {
     if (!(error instanceof QuorateError)) throw error;
-    const [, advice] = ADVICE.find(([end]) => error.message.endsWith(end)) ?? [];
-    throw advice === undefined ? error : new QuorateError(error.code, `${error.message}: ${advice}`);
+    const [, advice] = ADVICE.find(([end]) => error.summary.endsWith(end)) ?? [];
+    throw advice === undefined ? error : new QuorateError(error.code, `${error.summary}: ${advice}`, error.outcome);
   } finally {
     await client.close();
   }

@@ -6,7 +6,7 @@
 
 import { setImmediate } from "node:timers";
 
-import { attemptMs, hasCode } from "@quorate/calls";
+import { attemptMs, QuorateError } from "@quorate/calls";
 
 import type { OnFailure } from "../backend.ts";
 import type { Endpoints } from "./endpoints.ts";
@@ -90,8 +90,9 @@ export class Batches {
     } catch (error) {
       this.failures++;
       // One write can make a server refuse the whole transaction, for example if the user has no right to its lock. The
-      // others must not suffer from that, so each is sent again by itself.
-      if (hasCode(error, "refused") && batch.length > 1) for (const write of batch) void this.send([write]);
+      // others must not suffer from that, so each is sent again by itself, unless the transaction may have happened.
+      const wasRefused = error instanceof QuorateError && error.code === "refused" && error.outcome === "never";
+      if (wasRefused && batch.length > 1) for (const write of batch) void this.send([write]);
       else for (const { reject } of batch) reject(error);
     }
   }

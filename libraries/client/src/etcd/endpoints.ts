@@ -20,11 +20,11 @@ import {
 } from "@quorate/calls";
 import { notConnected } from "@quorate/calls/node";
 import { type EtcdMethod, METHODS } from "@quorate/etcd/wire";
-import { Status } from "@quorate/grpc";
 import { type CallStatus, type Dial, GrpcConnection, type GrpcStream, type GrpcMethod } from "@quorate/grpc/client";
 
 import { adviceFor, NoCluster } from "../addresses.ts";
 import type { OnFailure } from "../backend.ts";
+import { type Meaning, meaningOf } from "./failures.ts";
 
 export interface EndpointsOptions {
   /** The nodes' addresses, as `host:port`. */
@@ -103,20 +103,6 @@ const CONNECT_MS = 2000;
 const STREAMS = 1000;
 /** With this metadata, a node that has no leader rejects a call before executing anything. */
 const REQUIRE_LEADER = { hasleader: "true" };
-/**
- * Error messages that prove a call was not executed, even though their gRPC status alone would leave the outcome
- * unknown.
- */
-const NOT_EXECUTED = /no leader|too many requests|not capable|key is locked/;
-/**
- * Error messages after which a new connection can help, because the node was busy or the auth token is no longer valid.
- */
-const TRANSIENT = /too many requests|invalid auth token|revision of auth store is old/;
-/**
- * The error message for a call without an auth token. A connection has no token if authentication was off when it was
- * opened.
- */
-const NEEDS_LOGIN = /user name is empty/;
 
 export class Endpoints {
   private readonly options: EndpointsOptions;
@@ -163,15 +149,16 @@ export class Endpoints {
       const status = await connection.unary(method, message, {
         timeoutMs: attemptMs(timeoutMs, leftMs, mayRepeat, ++attempts),
         extendsTimeout: method.path === METHODS.range.path,
+        // etcd's proxy does not answer a renewal once the client has ended its side of the stream.
+        staysOpen: method.path === METHODS.leaseKeepAlive.path,
         metadata,
         isBackground,
       });
       if (status.response !== undefined) return status.response;
-      const reason = `${endpoint}: ${status.message}`;
-      if (!this.isTransient(status)) throw this.failure({ ...status, message: reason }, isUnknown && !method.isRead);
-      const type = status.isUnknown && !NOT_EXECUTED.test(status.message) ? "unknown" : "rejected";
-      isUnknown ||= type === "unknown";
-      throw new NodeFailure(type, reason);
+      const meaning = this.meaningOf(status);
+      isUnknown ||= meaning.isUnknown;
+      if (!meaning.isTransient) throw this.failure(status, isUnknown && !method.isRead, `${endpoint}: `);
+      throw new NodeFailure(meaning.isUnknown ? "unknown" : "rejected", `${endpoint}: ${status.message}`);
     };
     return this.connections.run(attempt, { effect, deadline, isBackground, signal, onFailure }, limit);
   }
@@ -197,18 +184,17 @@ export class Endpoints {
     return this.failover.backoff();
   }
 
-  /** Whether another attempt can succeed. */
-  isTransient({ code, message, isUnknown }: CallStatus): boolean {
-    if (this.options.user !== undefined && NEEDS_LOGIN.test(message)) return true;
-    return isUnknown || code === Status.unavailable || TRANSIENT.test(message);
+  meaningOf(status: CallStatus): Meaning {
+    return meaningOf(status, this.options.user !== undefined);
   }
 
-  failure(status: CallStatus, isUnknown: boolean): QuorateError {
+  /** @param prefix - What the error's message says before the server's. */
+  failure(status: CallStatus, isUnknown: boolean, prefix = ""): QuorateError {
     const outcome = isUnknown ? "unknown" : "never";
     if (this.failover.isClosed) return closed(outcome);
-    if (status.message.endsWith("has been compacted")) return new QuorateError("compacted", status.message, outcome);
-    const code = this.isTransient(status) ? "unavailable" : "refused";
-    return new QuorateError(code, status.message, outcome);
+    const reason = prefix + status.message;
+    if (reason.endsWith("has been compacted")) return new QuorateError("compacted", reason, outcome);
+    return new QuorateError(this.meaningOf(status).isTransient ? "unavailable" : "refused", reason, outcome);
   }
 
   /** Waits for a call to succeed or fail, and keeps the connection open until then. */
@@ -253,6 +239,7 @@ export class Endpoints {
     if (response !== undefined) return { token: response.token };
     if (status.message.includes("authentication is not enabled")) return {};
     connection.close();
-    throw this.isTransient(status) ? new NodeFailure("rejected", status.message) : this.failure(status, false);
+    if (this.meaningOf(status).isTransient) throw new NodeFailure("rejected", status.message);
+    throw this.failure(status, false);
   }
 }

@@ -108,7 +108,9 @@ export class EtcdLocks {
           break;
         } catch (error) {
           this.keys.abandonAll();
-          if (!hasCode(error, "unavailable")) break;
+          // A full etcd accepts a deletion, but not one that shares its transaction with a new entry.
+          const isUnknown = error instanceof QuorateError && error.outcome === "unknown";
+          if (!isUnknown && !hasCode(error, "unavailable")) break;
         }
       }
       this.forget(lease, key);

@@ -25,7 +25,7 @@ export async function openSession(
   // Let the server choose the lease's id. A retry may then create a second lease, but the unused one is empty and
   // simply expires. If all attempts shared one id, a delayed attempt could revive the lease after it had ended.
   const { id } = await endpoints.call(METHODS.leaseGrant, { ttl: ttlSeconds + graceSeconds }, options);
-  return new EtcdSession(endpoints, id, ttlSeconds * 1000, askedAt);
+  return new EtcdSession(endpoints, id, ttlSeconds * 1000, askedAt, graceSeconds * 1000);
 }
 
 /** Whether a server has refused a write because its lease does not exist. */
@@ -37,16 +37,18 @@ export class EtcdSession implements Session {
   readonly id: string;
   private readonly endpoints: Endpoints;
   private readonly ttlMs: number;
+  private readonly graceMs: number;
   readonly validity: Validity = new Validity();
   private revoked: Promise<void> | undefined;
   private renewing: NodeJS.Timeout | undefined;
 
-  constructor(endpoints: Endpoints, id: string, ttlMs: number, askedAt: number) {
+  constructor(endpoints: Endpoints, id: string, ttlMs: number, askedAt: number, graceMs = 0) {
     this.endpoints = endpoints;
     this.id = id;
     this.ttlMs = ttlMs;
+    this.graceMs = graceMs;
     this.signal.addEventListener("abort", () => clearTimeout(this.renewing), { once: true });
-    this.renewed(askedAt);
+    this.renewed(askedAt, ttlMs);
   }
 
   get signal(): AbortSignal {
@@ -76,9 +78,9 @@ export class EtcdSession implements Session {
     return this.revoked;
   }
 
-  private renewed(askedAt: number): void {
-    this.validity.renew(askedAt, this.ttlMs);
-    const next = askedAt + this.ttlMs / RENEWALS - performance.now();
+  private renewed(askedAt: number, ttlMs: number): void {
+    this.validity.renew(askedAt, ttlMs);
+    const next = askedAt + ttlMs / RENEWALS - performance.now();
     this.renewing = setTimeout(() => void this.renew(), Math.max(0, next)).unref();
   }
 
@@ -91,8 +93,10 @@ export class EtcdSession implements Session {
         { mayRepeat: true, timeoutMs: Math.max(1, this.validity.leftMs), isBackground: true },
       );
       if (this.signal.aborted) return;
-      if (ttl === 0) this.validity.end();
-      else this.renewed(askedAt);
+      // If etcd's proxy could not renew the lease, it answers with the time that is left, which is -1 after its end.
+      const ttlMs = Math.min(this.ttlMs, ttl * 1000 - this.graceMs);
+      if (ttlMs <= 0) this.validity.end();
+      else this.renewed(askedAt, ttlMs);
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
       this.validity.end();

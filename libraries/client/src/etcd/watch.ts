@@ -96,7 +96,7 @@ export async function* followEvents(
     }
     const status = await stream.ended;
     if (isOver()) return;
-    const isRefused = givenUp === undefined && status.code !== 0 && !endpoints.isTransient(status);
+    const isRefused = givenUp === undefined && status.code !== 0 && !endpoints.meaningOf(status).isTransient;
     if (isRefused || performance.now() > beginBy) throw givenUp ?? endpoints.failure(status, false);
     stream.leave();
     await backoff.wait(options);
@@ -150,7 +150,8 @@ class Position {
    *   stand for other changes.
    */
   advance({ header, created, events }: WatchResponse): EventBatch {
-    const id = header?.clusterId;
+    // etcd's proxy names no cluster when it confirms a watch that it has merged with another.
+    const id = header?.clusterId === "" ? undefined : header?.clusterId;
     this.clusterId ??= id;
     if (id !== undefined && id !== this.clusterId) throw restored();
     const { next } = this;
@@ -208,8 +209,7 @@ function canceled(endpoints: Endpoints, response: WatchResponse): QuorateError {
       `changes before revision ${compactRevision} have been compacted: read the keys again`,
     );
   }
-  const message = `the watch was canceled: ${cancelReason}`;
-  return endpoints.failure({ code: 0, message, isUnknown: false }, false);
+  return endpoints.failure({ code: 0, message: cancelReason, isUnknown: false }, false, "the watch was canceled: ");
 }
 
 function changeOf({ type, kv }: EventMessage): Change {

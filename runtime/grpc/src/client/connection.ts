@@ -53,6 +53,11 @@ export interface UnaryOptions extends CallOptions {
   readonly timeoutMs: number;
   /** If true, the timeout is extended for as long as parts of the response keep arriving. Default false. */
   readonly extendsTimeout?: boolean;
+  /**
+   * If true, the request's side of the stream ends only when the response has arrived, and the call succeeds with that
+   * response. This is for a streaming method whose server stops at the end of the requests. Default false.
+   */
+  readonly staysOpen?: boolean;
 }
 
 /** A call with any number of messages in both directions. */
@@ -134,34 +139,40 @@ export class GrpcConnection {
   unary<Request, Response>(
     { path, request, response }: GrpcMethod<Request, Response>,
     message: Request,
-    { timeoutMs, extendsTimeout = false, metadata, isBackground = false }: UnaryOptions,
+    { timeoutMs, extendsTimeout = false, staysOpen = false, metadata, isBackground = false }: UnaryOptions,
   ): Promise<CallStatus & { readonly response?: Response }> {
     const headers = headersOf(path, metadata);
     if (!extendsTimeout) headers["grpc-timeout"] = `${Math.ceil(timeoutMs)}m`;
     const stream = this.begin(headers, isBackground);
     if (stream === undefined) return Promise.resolve(UNSENT);
     let body: Buffer | undefined;
-    const reader = new MessageReader((bytes) => (body = bytes));
+    const answered = staysOpen ? Promise.withResolvers<Buffer>() : undefined;
+    const reader = new MessageReader((bytes) => {
+      if (staysOpen && body === undefined) stream.end();
+      answered?.resolve(bytes);
+      body = bytes;
+    });
     let [isLate, isArriving] = [false, false];
     stream.on("data", (chunk: Buffer) => {
       isArriving = extendsTimeout;
       reader.read(chunk);
     });
-    stream.end(framed(request.toBytes(message)));
+    const chunk = framed(request.toBytes(message));
+    if (staysOpen) stream.write(chunk);
+    else stream.end(chunk);
     const timer = setInterval(() => {
       isLate = !isArriving;
       isArriving = false;
       if (isLate) stream.close(Http2Code.cancel);
     }, timeoutMs);
-    return statusOf(stream).then((status) => {
+    const ended = statusOf(stream).then((status) => {
       clearInterval(timer);
       if (isLate) return TIMED_OUT;
-      if (status.code !== Status.ok) return status;
-      const answer = body && decoded(response, body);
-      return answer === undefined
-        ? { code: Status.internal, message: "no valid response", isUnknown: true }
-        : { code: status.code, message: status.message, isUnknown: false, response: answer };
+      return status.code === Status.ok ? resultOf(response, body) : status;
     });
+    return answered === undefined
+      ? ended
+      : Promise.race([answered.promise.then((bytes) => resultOf(response, bytes)), ended]);
   }
 
   /** Starts a call with any number of messages in both directions. */
@@ -253,6 +264,17 @@ async function* messagesOf<Response>(
       yield message;
     }
   }
+}
+
+/** Returns the result of a unary call that the server has not failed. */
+function resultOf<Response>(
+  codec: GrpcMethod<never, Response>["response"],
+  body: Buffer | undefined,
+): CallStatus & { readonly response?: Response } {
+  const response = body && decoded(codec, body);
+  return response === undefined
+    ? { code: Status.internal, message: "no valid response", isUnknown: true }
+    : { code: Status.ok, message: "", isUnknown: false, response };
 }
 
 /** Returns undefined for a malformed message, which must fail only its call. */

@@ -334,7 +334,7 @@ class ClientStream extends EventEmitter implements TransportStream {
     this.session.wake(this);
   }
 
-  end(chunk: Buffer): void {
+  end(chunk: Buffer = Buffer.alloc(0)): void {
     this.isEnding = true;
     this.write(chunk);
   }

@@ -32,7 +32,8 @@ export interface TransportStream extends AsyncIterable<Buffer> {
   on(event: "close", listener: () => void): unknown;
   once(event: "close", listener: () => void): unknown;
   write(chunk: Buffer): unknown;
-  end(chunk: Buffer): unknown;
+  /** Ends the request, after a last chunk if there is one. */
+  end(chunk?: Buffer): unknown;
   /** Ends the call at once, even if the server cannot be told. */
   close(resetCode: number): void;
 }

@@ -106,8 +106,8 @@ class SimulatedStream extends EventEmitter implements TransportStream {
     this.link.send({ type: "message", call: this.call, bytes: chunk.subarray(PREFIX_BYTES) });
   }
 
-  end(chunk: Buffer): void {
-    this.write(chunk);
+  end(chunk?: Buffer): void {
+    if (chunk !== undefined) this.write(chunk);
     this.link.send({ type: "sent", call: this.call });
   }
 

@@ -74,6 +74,37 @@ export class EtcdCluster extends Servers<string> {
     this.add(name, this.spawn(name, [etcdProgram("etcd"), ...flags]));
   }
 
+  /** Adds a learner to the cluster, and returns its endpoint once it answers. */
+  async addLearner(): Promise<string> {
+    const port = this.port("n1") + 2 * this.names.length;
+    const [endpoint, peerUrl] = [`${this.host}:${port}`, `http://${this.host}:${port + 1}`];
+    const add = ["--endpoints", this.endpoint(), "member", "add", "learner", "--learner", "--peer-urls", peerUrl];
+    await until("the learner is added", async () => (await run(etcdProgram("etcdctl"), add)).status === 0);
+    const flags = argumentsOf({
+      "--name": "learner",
+      "--data-dir": this.dataDir("learner"),
+      "--initial-cluster": [...this.names.map((name) => `${name}=${this.peerUrl(name)}`), `learner=${peerUrl}`].join(),
+      "--initial-cluster-state": "existing",
+      "--initial-advertise-peer-urls": peerUrl,
+      "--listen-peer-urls": peerUrl,
+      "--listen-client-urls": `http://${endpoint}`,
+      "--advertise-client-urls": `http://${endpoint}`,
+    });
+    return this.startBeside("learner", flags, endpoint, "/version");
+  }
+
+  /** Starts `etcd grpc-proxy` in front of all members, and returns its endpoint once it serves. */
+  startProxy(): Promise<string> {
+    const endpoint = `${this.host}:${this.port("n1") + 2 * this.names.length + 2}`;
+    const flags = argumentsOf({
+      "--endpoints": this.names.map((name) => this.endpoint(name)).join(),
+      "--listen-addr": endpoint,
+      "--advertise-client-url": endpoint,
+      "--data-dir": this.dataDir("proxy"),
+    });
+    return this.startBeside("proxy", ["grpc-proxy", "start", ...flags], endpoint, "/health");
+  }
+
   async serving(name: string): Promise<void> {
     await this.process(name).until(`${name} serves`, () => this.isHealthy(name));
   }
@@ -88,6 +119,12 @@ export class EtcdCluster extends Servers<string> {
       return name;
     };
     return until("a member leads", () => Promise.any(this.names.map(ifLeader)));
+  }
+
+  private async startBeside(name: string, args: readonly string[], endpoint: string, probe: string): Promise<string> {
+    this.add(name, this.spawn(name, [etcdProgram("etcd"), ...args]));
+    await this.started(name, async () => (await fetch(`http://${endpoint}${probe}`)).ok);
+    return endpoint;
   }
 
   private async restore(name: string): Promise<void> {
