@@ -14,7 +14,7 @@ const CALLS = {
   // Anonymous clients may manage their own session. They may also look at a lock's state, since that does not reveal
   // the file's contents.
   anonymous: "begin keepAlive keepAlives end close release lock check",
-  user: "open get list set setAcl delete acquire setSequencer",
+  user: "open openAndAcquire get list set setAcl delete acquire setSequencer",
 };
 const [ANN, OPERATOR] = ["a".repeat(16), "o".repeat(16)];
 const TOKENS: Partial<Record<Role, string>> = {
@@ -117,6 +117,7 @@ async function admits(send: Send, name: string, role: Role): Promise<boolean> {
     keepAlives: { calls: [] },
     end: { session },
     open: { session, handle: 2, path },
+    openAndAcquire: { session, handle: 2, path },
     close: handle,
     set: { ...change, contents: "" },
     setAcl: { ...change, acl },

@@ -12,7 +12,7 @@ import type { NodeReport } from "../status/report-schema.ts";
 
 async function start(t: TestContext, services: string) {
   const dataDir = temporaryDirectory(t);
-  const flags = { name: "n1", dataDir, portBase: 0, logLevel: "silent", services };
+  const flags = { name: "n1", dataDir, portBase: 0, logLevel: "silent", services, chain: "dev" };
   const node = new RunningNode({ settings: nodeSettings({ flags }), onFatal: assert.ifError });
   atEnd(t, () => node.stop());
   const addresses = await node.start();

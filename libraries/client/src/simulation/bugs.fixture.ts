@@ -6,7 +6,8 @@
  * client therefore needs no switches for tests.
  */
 
-import type { InitializeHook, LoadHook, ResolveHook } from "node:module";
+import { readFileSync } from "node:fs";
+import type { RegisterHooksOptions } from "node:module";
 
 import type { RECIPES } from "./recipes.fixture.ts";
 
@@ -178,27 +179,19 @@ export const BUGS: readonly PastBug[] = [
   },
 ];
 
-let planted: PastBug;
-
-export const initialize: InitializeHook<number> = (index) => {
-  planted = BUGS[index]!;
-};
-
-/**
- * The bundled package has its own copy of the client, which no edit would reach. So load the package's compiled files
- * instead.
- */
-export const resolve: ResolveHook = (specifier, context, next) => {
+/** Returns the module hooks that plant a bug while the client is loaded. */
+export function planting({ edit: [file, correct, faulty] }: PastBug): RegisterHooksOptions {
+  // The bundled package has its own copy of the client, which no edit would reach. So load the package's compiled files
+  // instead.
   const compiled = new URL("../../../../package/dist/testing.js", import.meta.url);
-  return next(specifier === "quorate/testing" ? compiled.href : specifier, context);
-};
-
-export const load: LoadHook = async (url, context, next) => {
-  const loaded = await next(url, context);
-  const [file, correct, faulty] = planted.edit;
-  if (url !== new URL(`../${file}`, import.meta.url).href) return loaded;
-  // The cast is safe because Node reads the source of a file as bytes.
-  const parts = new TextDecoder().decode(loaded.source as Uint8Array).split(correct);
-  if (parts.length !== 2) throw new Error(`${file} must contain "${correct}" once: update the bug`);
-  return { ...loaded, source: parts.join(faulty) };
-};
+  return {
+    resolve: (specifier, context, next) => next(specifier === "quorate/testing" ? compiled.href : specifier, context),
+    load: (url, context, next) => {
+      const loaded = next(url, context);
+      if (url !== new URL(`../${file}`, import.meta.url).href) return loaded;
+      const parts = readFileSync(new URL(url), "utf8").split(correct);
+      if (parts.length !== 2) throw new Error(`${file} must contain "${correct}" once: update the bug`);
+      return { ...loaded, source: parts.join(faulty) };
+    },
+  };
+}

@@ -241,14 +241,21 @@ async function live(context: TestContext): Promise<void> {
         assert.deepEqual(new Map(map), stateAt(count), "a live map shows half of a transaction");
         shown = count;
       };
-      const map: LiveMap = await persist(() => q.live("count/", check));
+      const close = async (): Promise<void> => {
+        const last = new Map(map);
+        setTimeout(() => assert.deepEqual(new Map(map), last, "a closed live map has changed"), 3000);
+        await map.close();
+      };
+      let onChange: () => unknown = check;
+      const map: LiveMap = await persist(() => q.live("count/", () => void onChange()));
       check();
       maps.set(name, map);
-      await idle(4000);
+      await idle(3000);
       if (phase.isCalm) return;
-      await map.close();
-      const last = new Map(map);
-      setTimeout(() => assert.deepEqual(new Map(map), last, "a closed live map has changed"), 3000);
+      // If the listener closes the map, further changes may have arrived already.
+      onChange = close;
+      await idle(2000);
+      await close();
     }
   });
   const writer = context.host("writer", async () => {

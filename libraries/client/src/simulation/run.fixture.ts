@@ -6,8 +6,10 @@
  * `--from` sets the first seed, and `--bug` plants the bug at that index of `BUGS`.
  */
 
-import { register } from "node:module";
+import { registerHooks } from "node:module";
 import { parseArgs } from "node:util";
+
+import { BUGS, planting } from "./bugs.fixture.ts";
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -17,9 +19,7 @@ const { values, positionals } = parseArgs({
     bug: { type: "string" },
   },
 });
-if (values.bug !== undefined) {
-  register("./bugs.fixture.js", import.meta.url, { data: Number(values.bug) });
-}
+if (values.bug !== undefined) registerHooks(planting(BUGS[Number(values.bug)]!));
 // The client must load after the hook that plants the bug.
 const { simulate } = await import("quorate/testing");
 const { RECIPES } = await import("./recipes.fixture.ts");

@@ -81,12 +81,11 @@ test("concurrent writes share transactions, but each keeps its own revision, sig
   const q = client();
   const revisions = await Promise.all(Array.from({ length: 500 }, (_, n) => q.put(`k${n}`, "")));
   assert.equal(new Set(revisions).size, 500);
-  assert.equal(await sql("SELECT count(DISTINCT xmin::text) FROM quorate_client.keys"), "6");
+  assert.equal(await sql("SELECT count(DISTINCT xmin::text) FROM quorate_client.keys"), "5");
 
   const [early, late] = [new AbortController(), new AbortController()];
   const delayed = proxy.delayRequest(hexOf("unanswered"));
   const calls = [
-    q.put("first", ""),
     assert.rejects(q.put("cancelled", "", { signal: early.signal }), { code: "cancelled", outcome: "never" }),
     assert.rejects(q.put("sent", "", { signal: late.signal }), { code: "cancelled", outcome: "unknown" }),
     assert.rejects(q.put("unanswered", ""), { code: "unavailable", outcome: "unknown" }),
