@@ -8,7 +8,7 @@
  *
  * A client that is far from the front watches only one entry before it. So a handover wakes the next waiter, and the
  * one after that reads the queue, however many clients wait. Semaphores are the exception, because no single entry
- * blocks their waiters. If the entry of a distant waiter is deleted, it finds that out at its next read.
+ * blocks their waiters.
  */
 
 import { detached, hasCode, QuorateError } from "@quorate/calls";
@@ -59,6 +59,12 @@ export class QueueWatches {
    */
   remove(prefix: Binary, place: Place): void {
     this.queues.get(prefix)?.places.delete(place);
+  }
+
+  /** Reads the whole queues of these places again, if their own entries are not watched. */
+  verify(places: ReadonlySet<Place>): void {
+    const blind = this.queues.values().filter((queue) => queue.blocker && !queue.places.isDisjointFrom(places));
+    for (const queue of blind.toArray()) this.replace(queue, undefined);
   }
 
   /**

@@ -11,6 +11,7 @@ import { until } from "@quorate/testkit/wait";
 import type { Lock } from "../index.ts";
 import { startNode, startProxy } from "../suites/servers.fixture.ts";
 import { Validity } from "../validity.ts";
+import { QueueWatches } from "./lock-watches.ts";
 import { QueueCache } from "./queue-cache.ts";
 
 const numbers = (length: number): readonly number[] => Array.from({ length }, (_, n) => n);
@@ -234,7 +235,7 @@ async function lineUp(t: TestContext, count: number, options: (n: number) => obj
     places.push({ held, giveUp: () => (controller.abort(), held.catch(() => {})) });
     await until(async () => (await observer.locks("jobs"))[0]?.waiting === n + 1);
   }
-  return { first, places };
+  return { observer, first, places };
 }
 
 test("a handover wakes only the clients at the front of a long queue", async (t) => {
@@ -274,4 +275,18 @@ test("a waiter far from the front gets the lock in turn, whoever gives up before
   await holder.close();
   for (const reader of await Promise.all([places[12]!.held, places[13]!.held])) await reader.close();
   assert.equal(granted.length, 8);
+});
+
+test("a waiter far from the front notices that its entry was deleted", async (t) => {
+  const joins = t.mock.method(QueueWatches.prototype, "add");
+  const loads = t.mock.method(QueueCache.prototype, "load");
+  const { observer, first, places } = await lineUp(t, 6);
+  const [, place] = joins.mock.calls.findLast((call) => call.arguments[1].token > first.token)!.arguments;
+  await until(() =>
+    loads.mock.calls.some((call) => (call.this as QueueCache).blocker && (call.this as QueueCache).places.has(place)),
+  );
+  const failure = assert.rejects(places.pop()!.held, { code: "lost" });
+  await observer.delete(place.id);
+  await failure;
+  for (const { giveUp } of places) await giveUp();
 });

@@ -139,9 +139,9 @@ export class EtcdLocks {
 
   /**
    * Deletes the keys of a lease that no call owns. Besides late requests, restoring the cluster from a backup can bring
-   * them back.
+   * them back. The list of keys also shows a distant waiter that its entry may be gone.
    */
-  private async sweep({ session }: LockLease): Promise<void> {
+  private async sweep({ session, places }: LockLease): Promise<void> {
     try {
       const options = { timeoutMs: SWEEP_MS, isBackground: true };
       const { header, keys } = await this.endpoints.call(
@@ -149,7 +149,10 @@ export class EtcdLocks {
         { id: session.id, keys: true },
         options,
       );
-      const strays = keys.map((key) => binaryOf(key)).filter((key) => !this.keys.isTaken(key));
+      const listed = new Set(keys.map((key) => binaryOf(key)));
+      // The list may be older than a place, so only a read can prove that its entry is gone.
+      this.watches.verify(new Set(places.values().filter(({ id }) => !listed.has(id))));
+      const strays = [...listed].filter((key) => !this.keys.isTaken(key));
       const deletions = strays.map((key) => {
         // A new call may take the key before this deletion arrives. Its entry is then newer than the list.
         const compare = [{ key, is: "before", revision: (header?.revision ?? 0) + 1 } as const];
