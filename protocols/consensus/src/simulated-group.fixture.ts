@@ -22,6 +22,12 @@ export const ENGINE_NAMES: readonly EngineName[] = ["raft", "paxos", "zab"];
 type Vocabulary = ReplicaVocabulary<VirtualLogVocabulary, number>;
 type Member = NodeReplica<VirtualLogVocabulary, number>;
 
+export interface Envelope {
+  readonly from: NodeId;
+  readonly to: NodeId;
+  readonly message: Vocabulary["Message"];
+}
+
 interface GroupOptions {
   readonly nodes?: readonly NodeId[];
   /** Any seed other than 0 adds slow disks and lost messages, and odd seeds add frequent checkpoints. */
@@ -49,6 +55,8 @@ export class SimulatedGroup {
    * K22).
    */
   loses: (from: NodeId, to: NodeId, message: unknown, isUrgent: boolean) => boolean = () => false;
+  /** Messages that a member gets just before the next one that is sent to it, whether or not that one is lost. */
+  replays: readonly Envelope[] = [];
   private commands = 0;
 
   constructor(engine: EngineName, options: GroupOptions = {}) {
@@ -57,8 +65,14 @@ export class SimulatedGroup {
     this.nodes = nodes;
     const config = { ...REPLICA_DEFAULTS, ...(seed % 2 === 1 && { checkpointBytes: 500 }) };
     const loses: SimulatedGroup["loses"] = (...all) => this.loses(...all);
+    const takeReplays = (node: NodeId): readonly Envelope[] => {
+      const taken = this.replays.filter(({ to }) => to === node);
+      this.replays = this.replays.filter(({ to }) => to !== node);
+      return taken;
+    };
     class LossyMember extends NodeReplica<VirtualLogVocabulary, number> {
       override onMessage(ctx: Context<Vocabulary>, from: NodeId, m: Vocabulary["Message"]): void {
+        for (const replay of takeReplays(ctx.self)) super.onMessage(ctx, replay.from, replay.message);
         if (!loses(from, ctx.self, m, this.urgent(m) === m)) super.onMessage(ctx, from, m);
       }
     }

@@ -33,8 +33,11 @@ export interface ProposalLog {
   readonly self: string;
   /** The committed state on this instance. */
   readonly head: () => Head;
-  /** Resolves to whether the machine has accepted the entry. Rejects if that is unknown. */
-  readonly propose: (json: string) => Promise<boolean>;
+  /**
+   * Resolves to whether the machine has accepted the entry. Rejects if that is unknown.
+   * @param from - The instance that waits for the entry. Default: this one.
+   */
+  readonly propose: (json: string, from?: string) => Promise<boolean>;
   readonly logError: (message: string) => void;
 }
 

@@ -80,7 +80,10 @@ export class Replication {
     const log: ProposalLog = {
       self,
       head: () => this.state.head,
-      propose: (json) => this.replica.execute(json),
+      propose: (json, from = self) => {
+        if (from !== self) group.reportWaiting(from);
+        return this.replica.execute(json);
+      },
       logError: (message) => logger.error(`${name}: ${message}`),
     };
     this.runner = new Runner(machine, log, () => {

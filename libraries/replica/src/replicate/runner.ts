@@ -103,7 +103,7 @@ export class Runner {
       if (isRejected) again();
     };
     // An error needs no retry here, because the caller resends its request for as long as it is waiting.
-    this.log.propose(json).then(
+    this.log.propose(json, request.from).then(
       (isAccepted) => settle(!isAccepted),
       () => settle(false),
     );

@@ -3,7 +3,8 @@ import { test } from "node:test";
 
 import type { NodeId } from "@quorate/kernel";
 
-import { ENGINE_NAMES, SimulatedGroup } from "../simulated-group.fixture.ts";
+import type { virtualLog } from "../engines.ts";
+import { ENGINE_NAMES, type Envelope, SimulatedGroup } from "../simulated-group.fixture.ts";
 import { Member, runGroup, type RunOptions } from "./follower-quorum.fixture.ts";
 import { type CountedLog, FollowerQuorum } from "./follower-quorum.ts";
 
@@ -32,6 +33,19 @@ for (const engine of ENGINE_NAMES) {
   test(`${engine}: each of three members answers in one round trip`, () => {
     const group = new SimulatedGroup(engine, { latencyMs });
     for (const node of group.nodes) assert.deepEqual(hopsAt(group, node), { write: 2, read: 2 }, node);
+  });
+
+  test(`${engine}: a follower commits in one round trip what the leader submits for it`, () => {
+    const group = new SimulatedGroup(engine, { latencyMs });
+    const { leader, simulation } = group;
+    for (const at of group.nodes.filter((node) => node !== leader)) {
+      simulation.runFor(500);
+      const before = group.at(at).applied;
+      simulation.request(leader, { type: "waiting", at });
+      group.write(leader);
+      simulation.runFor(2 * ONE_WAY_MS - 1);
+      assert.equal(group.at(at).applied, before + 1, at);
+    }
   });
 
   test(`${engine}: among five, a third member answers the follower directly`, () => {
@@ -77,6 +91,58 @@ for (const engine of ENGINE_NAMES) {
     assert.deepEqual([write.isExecuted, read.length], [false, 0]);
   });
 
+  test(`${engine}: a member's word from before a restart serves no read`, () => {
+    const group = new SimulatedGroup(engine, { latencyMs });
+    const { leader, simulation } = group;
+    const follower = group.nodes.find((node) => node !== leader)!;
+    const vouches: Envelope[] = [];
+    group.loses = (from, to, message) => {
+      const envelope = { from, to, message } as Envelope;
+      if (envelope.message.type === "vouch") vouches.push(envelope);
+      return false;
+    };
+    for (let n = 0; n < 20; n++) hopsAt(group, follower);
+    simulation.crash(follower);
+    simulation.start(follower);
+    simulation.runFor(3000);
+    group.loses = (_from, to) => to === follower;
+    const write = group.write(leader);
+    while (!write.isExecuted) simulation.step();
+    const read = group.read(follower, "linearizable");
+    simulation.runFor(1);
+    group.replays = vouches;
+    simulation.runFor(50);
+    assert.deepEqual([group.replays, read.length], [[], undefined]);
+  });
+
+  test(`${engine}: among five, three followers commit nothing that the leader has not announced`, () => {
+    const group = new SimulatedGroup(engine, { latencyMs, nodes: FIVE });
+    const { leader, simulation } = group;
+    const [to = "", ...others] = FIVE.filter((node) => node !== leader);
+    simulation.stall(leader);
+    const write = group.write(to);
+    simulation.runFor(ONE_WAY_MS + 1);
+    group.loses = (_from, node) => node === leader;
+    simulation.runFor(100);
+    const { view = "", heldIndex: index, commitIndex } = group.at(to).log;
+    assert.ok(index > commitIndex);
+    group.replays = others.map((from) => ({ from, to, message: { type: "synced", view, index } }));
+    simulation.runFor(150);
+    assert.deepEqual([group.replays, write.isExecuted], [[], false]);
+  });
+
+  test(`${engine}: no member has a view while a change of members is not committed`, () => {
+    const group = new SimulatedGroup(engine, { latencyMs });
+    const { leader, simulation } = group;
+    group.loses = (_from, to) => to === leader;
+    const changes = [{ type: "add", as: "learner", node: "d" }] as const;
+    simulation.request(leader, { type: "reconfigure", changes, basedOn: undefined });
+    simulation.runFor(200);
+    // A follower of Multi-Paxos learns of the change only when it is chosen, and the leader no longer shares its view.
+    for (const node of engine === "paxos" ? [leader] : group.nodes)
+      assert.equal(group.at(node).log.view, undefined, node);
+  });
+
   test(`${engine}: with lease reads, followers take the ordinary path`, () => {
     const group = new SimulatedGroup(engine, { latencyMs, log: { leaseReads: true } });
     const follower = group.nodes.find((node) => node !== group.leader)!;
@@ -94,6 +160,22 @@ for (const engine of ENGINE_NAMES) {
     assert.ok(early > 0, "some follower has answered before its leader knew");
   });
 }
+
+test("zab: in a new session with the same leader, a follower has no view until it has the leader's history", () => {
+  const group = new SimulatedGroup("zab");
+  const { simulation, leader } = group;
+  const follower = group.nodes.find((node) => node !== leader)!;
+  const { log } = (group.at(follower).log as ReturnType<typeof virtualLog>).logs[0]!;
+  const isBroadcasting = () => Reflect.get(log, "phase") === "broadcast";
+  // Only pings and their answers pass, so the follower's session has to end.
+  group.loses = (_from, to, message) => to === follower && !JSON.stringify(message).includes('"ping"');
+  group.write(follower);
+  for (let ms = 0; ms < 5000 && isBroadcasting(); ms++) simulation.runFor(1);
+  assert.deepEqual([isBroadcasting(), log.leader, log.view], [false, leader, undefined]);
+  group.loses = () => false;
+  simulation.runFor(3000);
+  assert.notEqual(log.view, undefined);
+});
 
 function withQuorum(Quorum: typeof FollowerQuorum): typeof Member {
   return class extends Member {

@@ -45,7 +45,7 @@ export class FollowerQuorum {
    * not know that it is committed. So no read index may be lower, whether or not there is still a view (replica-S37).
    */
   announced: Index = 0;
-  /** The members that wait for a command of their own, and get a report in this turn of the event loop. */
+  /** The members that wait for a command of their own, and have not been told of it yet. */
   private readonly due: Set<NodeId> = new Set();
 
   /** The view to which the following fields belong. */
@@ -109,15 +109,15 @@ export class FollowerQuorum {
    * @param position - The position of the log's last record in this turn, if it has written one.
    */
   report(ctx: PartContext, log: CountedLog, reports: Reports, position: Position | undefined): void {
-    if (this.due.size === 0) return;
+    // A leader reports when it writes the awaited entries, which may be in a later turn.
+    if (this.due.size === 0 || (log.role === "leader" && position === undefined)) return;
     const followers = [...this.due];
     this.due.clear();
     const { heldIndex: index, view } = log;
     if (view === undefined || view !== this.view || index <= log.commitIndex) return;
     // `send` holds a follower's report until its entries are durable (K4), which is what makes it true.
     if (log.role !== "leader") return followers.forEach((to) => ctx.send(to, { type: "synced", view, index }));
-    if (position === undefined) return;
-    this.announcements.push({ position, index, followers });
+    this.announcements.push({ position: position!, index, followers });
     for (const to of followers) if (!this.isPair(log, ctx.self, to)) this.askHelpers(ctx, log, to, reports);
   }
 

@@ -42,6 +42,8 @@ export type ReplicaRequest =
   | { readonly type: "refresh"; readonly reason: string }
   /** Makes a `NodeReplica` ask these members whether they are ready, until `needed` of them are (replica-S33). */
   | { readonly type: "readinessCheck"; readonly members: readonly NodeId[]; readonly needed: number }
+  /** Says that the next commands answer the member `at`, which has asked for them outside the replica. */
+  | { readonly type: "waiting"; readonly at: NodeId }
   | LeaderRequest
   | Extract<LogRequest, { type: "health" | "arriving" }>;
 

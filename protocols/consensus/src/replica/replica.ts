@@ -313,6 +313,9 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
       case "arriving":
         this.tellLog(ctx, request);
         return ctx.replyEagerly(id, { type: "noted" });
+      case "waiting":
+        this.onWaiting(ctx, request.at, true);
+        return ctx.replyEagerly(id, { type: "noted" });
       case "checkpoint": {
         const { checkpoints } = this.compaction;
         if (checkpoints.request(id)) return;

@@ -49,6 +49,15 @@ test("a lost slot is not learned, acknowledged or reported as a value, and its b
   assert.deepEqual({ runs, missing, through, last }, { runs: [], missing: [lost(2, c2)], through: 2, last: 2 });
 });
 
+test("a follower has no view while it lacks a value that its disk has lost", () => {
+  const views = [HOLE, HOLE.slice(0, 1)].map((records) => {
+    const harness = new Harness({}, undefined, records);
+    harness.heartbeat(c2, 1, 2);
+    return harness.paxos.view;
+  });
+  assert.deepEqual(views, [undefined, "2/c/0"]);
+});
+
 test("each part of a promise reports the lost slots in its range", () => {
   const harness = new Harness({ appendBytes: 1 }, undefined, HOLE);
   for (const [from, expected] of [

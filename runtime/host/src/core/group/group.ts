@@ -445,6 +445,14 @@ export class Group<Result> {
   }
 
   /**
+   * Tells a leader that `peer` waits for the next command. That member then learns of the commit as early as if it
+   * had submitted the command itself.
+   */
+  reportWaiting(peer: NodeId): void {
+    this.driver.request({ type: "waiting", at: diskIdIn(this.disks, peer) }, () => {});
+  }
+
+  /**
    * Writes a checkpoint now, instead of waiting until the log has grown enough. If a snapshot is being received, the
    * checkpoint waits until the snapshot is installed.
    * @throws HostError `checkpointRefused` if too many requests are already waiting, or `timeout`.
