@@ -50,7 +50,8 @@ import { mariaDbSchema, needsUpgrade, schemaError, schemaStatements, statementsF
  */
 const OTHER_ENGINES = `SELECT table_name AS name, engine AS engine FROM information_schema.tables
   WHERE table_schema = database() AND table_type = 'BASE TABLE' AND engine <> 'InnoDB' LIMIT 1`;
-const READ_ONLY = "SELECT @@global.read_only AS setting";
+/** Reads both settings that make a server read-only, because the readers of an Aurora cluster set only the second. */
+const READ_ONLY = "SELECT @@global.read_only AS server, @@global.innodb_read_only AS engine";
 /**
  * A `SELECT` that waits at most 2 s for a table lock. Without a limit, recovery could deadlock: its read may queue
  * behind an `ALTER TABLE` or `OPTIMIZE TABLE` that waits for recovery to end prepared branches. The first SQL comment
@@ -531,7 +532,7 @@ export class MariaDbParticipant implements Participant, Database {
 
 /** @param rows - The result of {@link READ_ONLY}. */
 function isReadOnly([row]: readonly RowDataPacket[]): boolean {
-  return !["0", "OFF"].includes(String(row?.["setting"]));
+  return ["server", "engine"].some((setting) => !["0", "OFF"].includes(String(row?.[setting])));
 }
 
 /** Resets one of our own sessions, and returns its connection to the pool. The pool's own reset has no time limit. */
