@@ -3,6 +3,8 @@ import { test } from "node:test";
 import { inspect } from "node:util";
 
 import { GrpcConnection } from "@quorate/grpc/client";
+import { serversAt, withLogin } from "@quorate/postgres";
+import pg from "pg";
 
 import { connect, readAddresses } from "./index.ts";
 
@@ -69,6 +71,40 @@ test("a PostgreSQL address can name several servers", () => {
     for (const server of servers) assert.match(server.settings().connectionString!, /\/\/app\b.*\/shop/);
   }
   assert.match(readAddresses("postgres://app@/shop?host=/run/postgresql").endpoints[0]!, /\/run\/postgresql/);
+});
+
+/** Returns what the driver makes of these settings. */
+function readByPg(settings: object): Record<string, unknown> {
+  const { user, password, host, port, database, ssl, options, sslnegotiation } = Reflect.get(
+    new pg.Client(settings),
+    "connectionParameters",
+  );
+  return { user, password, host, port, database, ssl, options, sslnegotiation };
+}
+
+test("a PostgreSQL address means what it means to pg, also beside the options for a login", () => {
+  const texts = ["a%z=b", "a b", "50%", "a%40b", "a%3Db c", "a%40 b", "ä%z", "a;b[c]^|", "a@b", "a+b&c"];
+  const rests = ["/shop", "/my shop", "?user=me@server", "/shop?options=-c jit=off", "/shop?options=-c%20jit%3Doff"];
+  for (const connectionString of texts.flatMap((text) => rests.map((rest) => `postgres://app:${text}@db:1${rest}`))) {
+    const [server] = serversAt(connectionString);
+    const expected = readByPg({ connectionString });
+    assert.deepEqual(readByPg(server!.settings()), expected, connectionString);
+    const login = { user: "me=%", password: "x%z= &+" };
+    // Without a database in the address, `pg` takes the user's name.
+    const database = connectionString.includes("shop") ? expected["database"] : login.user;
+    const found = readByPg(withLogin(server!, login).settings());
+    assert.deepEqual(found, { ...expected, ...login, database }, connectionString);
+  }
+});
+
+test("the tls option applies to an address that demands TLS", () => {
+  const tls = { ca: "authority" };
+  for (const query of ["sslnegotiation=direct", "sslmode=require&sslnegotiation=direct", "ssl=true", "ssl=1"]) {
+    const { ssl, sslnegotiation } = readByPg(
+      withLogin(serversAt(`postgres://db/shop?${query}`)[0]!, { tls }).settings(),
+    );
+    assert.deepEqual([ssl, sslnegotiation === "direct"], [tls, query.includes("direct")], query);
+  }
 });
 
 test("a mistake in a database's address is reported without its password", () => {

@@ -19,6 +19,7 @@ interface Settings {
   readonly port?: number | undefined;
   readonly password?: unknown;
   readonly ssl?: unknown;
+  readonly sslnegotiation?: string | undefined;
   /** Prepares each new connection, for example with `SET ROLE`. It may return a promise. */
   readonly onConnect?: ((client: unknown) => unknown) | undefined;
 }
@@ -44,9 +45,11 @@ interface Login {
 const PORT = 5432;
 /**
  * Splits a URL into its beginning with the login, its hosts, and the rest. An `@` in the database's name is the sign of
- * a raw password.
+ * a raw password, and so is one in the first parameter's name.
  */
-const PARTS = /^(postgres(?:ql)?:\/\/(?:[^/?#]*@)?)([^/?#]*)(\/[^?#@]*(?:\?[^#]*)?|\?[^#@]*|)$/;
+const PARTS = /^(postgres(?:ql)?:\/\/(?:[^/?#]*@)?)([^/?#]*)(\/[^?#@]*(?:\?[^#]*)?|\?[^#@=]*(?:=[^#]*)?|)$/;
+/** A space, or a percent sign that begins no escape. */
+const UNENCODED = / |%(?:[^\da-f]|[\da-f][^\da-f])/i;
 const INVALID =
   "the address is not of the form postgres://USER:PASSWORD@HOST:PORT/DATABASE; special characters in the password must be percent-encoded";
 
@@ -67,11 +70,12 @@ export function serversAt(address: string | readonly string[] | PostgresPool): r
   if (isPool(address)) return [serverOfPool(address)];
   const texts = [address].flat().flatMap((text) => text.trim().split(/,\s*(?=postgres(?:ql)?:\/\/)/));
   return texts.flatMap((text) => {
-    const [, start, hosts = "", rest] = PARTS.exec([text, ...texts].find(isPostgresUrl) ?? "") ?? [];
+    const [, start, hosts = "", rest = ""] = PARTS.exec([text, ...texts].find(isPostgresUrl) ?? "") ?? [];
     if (start === undefined) throw new TypeError(INVALID);
+    const encoded = UNENCODED.test(`${start}host${rest}`) ? encodeLikePg : String;
     return (isPostgresUrl(text) ? hosts : text).split(",").map((host) => {
       // The host is empty in the address of a Unix socket, whose directory is in the `host` parameter.
-      const url = `${start}${host.trim() || encodeURIComponent(defaultHost())}${rest}`;
+      const url = `${encoded(start)}${host.trim() || encodeURIComponent(defaultHost())}${encoded(rest)}`;
       if ((host !== "" && parseAddress(host.trim(), PORT) === undefined) || !URL.canParse(url))
         throw new TypeError(INVALID);
       return serverOfUrl(new URL(url));
@@ -91,14 +95,17 @@ export function withLogin(server: Server, { user, password, tls }: Login): Serve
   // `pg` lets the URL override its other options.
   if (user !== undefined) url.searchParams.set("user", user);
   if (password !== undefined) url.searchParams.set("password", password);
+  if (tls === undefined) return serverOfUrl(url);
   // Managed services hand out addresses that demand TLS. The option meets that demand, because it always verifies the
   // server.
-  if (tls !== undefined && /^(require|verify-ca|verify-full)$/.test(url.searchParams.get("sslmode") ?? ""))
-    url.searchParams.delete("sslmode");
+  for (const mode of ["require", "verify-ca", "verify-full"]) url.searchParams.delete("sslmode", mode);
+  for (const isOn of ["true", "1"]) url.searchParams.delete("ssl", isOn);
   const conflicting = [...url.searchParams.keys()].find((name) => /^ssl(mode|cert|key|rootcert)?$/.test(name));
-  if (tls !== undefined && conflicting !== undefined)
-    throw new TypeError(`give either the tls option or ${conflicting} in the address`);
-  return serverOfUrl(url, tls);
+  if (conflicting !== undefined) throw new TypeError(`give either the tls option or ${conflicting} in the address`);
+  // In the URL, this parameter would make `pg` replace the option with `ssl: true`.
+  const sslnegotiation = url.searchParams.get("sslnegotiation") ?? undefined;
+  url.searchParams.delete("sslnegotiation");
+  return serverOfUrl(url, tls, sslnegotiation);
 }
 
 /**
@@ -118,8 +125,19 @@ export function refuseSchema(servers: readonly Server[]): void {
   }
 }
 
-function serverOfUrl(url: URL, tls?: ClientTls): Server {
-  const settings = (): Settings => ({ connectionString: url.href, ssl: tls && { ...tls } });
+/**
+ * Encodes a part of an address as `pg` does with one that is not fully encoded: only escapes of two decimal digits keep
+ * their meaning. If we left that to `pg`, it would encode the escapes that our own `URL` has added once more.
+ */
+function encodeLikePg(text: string): string {
+  return text
+    .split(/(%\d\d)/)
+    .map((piece, index) => (index % 2 === 0 ? encodeURI(piece) : piece))
+    .join("");
+}
+
+function serverOfUrl(url: URL, tls?: ClientTls, sslnegotiation?: string): Server {
+  const settings = (): Settings => ({ connectionString: url.href, ssl: tls && { ...tls }, sslnegotiation });
   return { endpoint: endpointOf(settings()), url, settings };
 }
 
