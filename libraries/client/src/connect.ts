@@ -33,9 +33,9 @@ export interface ConnectOptions {
    */
   readonly logger?: Log | undefined;
   /**
-   * On PostgreSQL, whether to tell a restart from a failover by the server's timeline. Set it to false for a managed
-   * service that hides its timeline, or keeps it in a failover. Every restart then counts as a failover, after which
-   * new locks wait for their `ttlMs`. Default true.
+   * On PostgreSQL, whether to tell a restart from a failover by the server's timeline, if it shows one. Set it to
+   * false for a service that can lose writes without changing its timeline. Every restart then counts as a failover,
+   * after which new locks wait for their `ttlMs`. Default true.
    */
   readonly useTimeline?: boolean | undefined;
 }

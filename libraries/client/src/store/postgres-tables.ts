@@ -417,7 +417,8 @@ const ENTRY_POINTS = [
     `BEGIN
       RETURN left(pg_walfile_name(pg_current_wal_lsn()), 8);
     EXCEPTION WHEN OTHERS THEN
-      RAISE 'the server does not show its timeline, which tells a restart from a failover (%): to treat every restart as a failover, pass the option useTimeline: false, or add use_timeline=false to the address', SQLERRM;
+      -- Some managed services, such as Aurora, hide it. An unknown timeline differs from all others, so a restart counts as a failover.
+      RETURN NULL;
     END`,
   ),
   define(
@@ -451,13 +452,12 @@ const ENTRY_POINTS = [
     So no locks are held while a large answer travels to a client that may be frozen.`,
     `call(client_version int, use_timeline boolean, operation text, request jsonb) RETURNS json
   ${SETTINGS} SET lock_timeout = '2s'`,
-    `DECLARE current_timeline text; last_failover timestamptz; ignored text;
+    `DECLARE last_failover timestamptz; ignored text;
     BEGIN
       ${callChecks(SCHEMA, EARLIER_VERSIONS)}
-      IF use_timeline THEN current_timeline := timeline(); END IF;
       SELECT failed_over INTO last_failover FROM server WHERE started = pg_postmaster_start_time() AND xmin = written_by;
       IF NOT FOUND THEN
-        PERFORM adopt(current_timeline);
+        PERFORM adopt(CASE WHEN use_timeline THEN timeline() END);
         RETURN NULL;
       END IF;
       IF last_failover > clock_timestamp() THEN

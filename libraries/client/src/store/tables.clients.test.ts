@@ -49,16 +49,19 @@ test("a second role is told how to get its privileges, and the migration can be 
   });
 });
 
-test("a server that hides its timeline is refused, and the error names the option", async (t) => {
+test("a server that hides its timeline needs no option, and each restart then counts as a failover", async (t) => {
   const { address, client, sql } = await start(t);
   await sql("REVOKE EXECUTE ON FUNCTION pg_walfile_name FROM PUBLIC");
-  await assert.rejects(client().get("a"), {
-    code: "refused",
-    message: /useTimeline: false, or add use_timeline=false/,
-  });
-  await client({ useTimeline: false }).lock("job", (lock) => lock.put("a", "1"));
-  await using q = connect(`${address}?use_timeline=false`);
+  await client().lock("job", (lock) => lock.put("a", "1"));
+  // To the functions, another start time is a restart.
+  await sql("UPDATE quorate_client.server SET started = '2020-01-01', written_by = pg_current_xact_id()::xid");
+  await using q = connect(address);
   assert.equal(await q.get("a"), "1");
+  const db = await session(t, address);
+  const { rows } = await db.query("SELECT timeline, failed_over IS NOT NULL AS waits FROM quorate_client.server");
+  assert.deepEqual(rows, [{ timeline: null, waits: true }]);
+  await using told = connect(`${address}?use_timeline=false`);
+  assert.equal(await told.get("a"), "1");
 });
 
 test("a running client goes on after its tables were replaced or emptied", async (t) => {

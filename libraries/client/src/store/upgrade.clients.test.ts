@@ -28,7 +28,7 @@ const NEXT: Tables = {
   statements: [
     `CREATE TABLE IF NOT EXISTS ${SCHEMA}.callers (version int)`,
     ...CLIENT_TABLES.statements.map((statement) =>
-      statement.replace("IF use_timeline THEN", "INSERT INTO callers VALUES (client_version); $&"),
+      statement.replace("SELECT failed_over INTO last_failover", "INSERT INTO callers VALUES (client_version); $&"),
     ),
     `DO $$ BEGIN IF NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = '${SCHEMA}.leases'::regclass AND attname = 'since') THEN
       ALTER TABLE ${SCHEMA}.leases ADD since timestamptz DEFAULT now(); END IF; END $$`,
