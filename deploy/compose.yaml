@@ -4,9 +4,8 @@ name: quorate
 
 x-member: &member
   image: quorate
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
+  # n1 builds the image for all members, so no registry has to be asked for it.
+  pull_policy: never
   # The image's default command runs a single node, so replace it.
   command: [serve]
   restart: unless-stopped
@@ -28,6 +27,10 @@ x-environment: &environment
 services:
   n1:
     <<: *member
+    # Only one service has a build, because Compose runs all builds at once, and those with the same tag can collide.
+    build:
+      context: ..
+      dockerfile: deploy/Dockerfile
     # Found the cluster, which happens only if all three members are present and empty. Remove these two lines before
     # you add more members.
     entrypoint: [sh, -c]

@@ -45,3 +45,23 @@ jobs:
       - run: npm run test:long -- --shard "$SHARD"
       - if: ${{ !cancelled() }}
         run: npm run test:peers -- --shard "$SHARD"
+
+  compose:
+    name: The first start with Docker Compose
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    env:
+      COMPOSE_FILE: deploy/compose.yaml
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      # --wait returns when each member passes the image's health check.
+      - run: docker compose up --build --wait --wait-timeout 180
+      - name: Write at one member, and read at another through its published port
+        run: |
+          docker compose exec -T n2 quorate kv put greeting hello --endpoints localhost:7502
+          key=$(printf greeting | base64)
+          curl --fail --silent --data "{\"key\":\"$key\"}" http://127.0.0.1:32379/v3/kv/range | grep "$(printf hello | base64)"
+      - if: ${{ failure() }}
+        run: docker compose logs

@@ -90,6 +90,9 @@ interface ComposeFile {
     Record<
       string,
       {
+        readonly image: string;
+        readonly build?: object;
+        readonly pull_policy?: string;
         readonly entrypoint?: readonly string[];
         readonly command: readonly string[];
         readonly environment: Readonly<Record<string, string>>;
@@ -97,6 +100,13 @@ interface ComposeFile {
     >
   >;
 }
+
+test("the Compose file builds its image once, and never pulls it", () => {
+  const { services } = parse(readDeployment("compose.yaml"), { merge: true }) as ComposeFile;
+  const all = Object.values(services);
+  assert.equal(all.filter(({ build }) => build !== undefined).length, 1);
+  for (const { image, pull_policy } of all) assert.deepEqual([image, pull_policy], ["quorate", "never"]);
+});
 
 test("the members of the Compose file serve, and one returns after the loss of its volume", async () => {
   const { services } = parse(readDeployment("compose.yaml"), { merge: true }) as ComposeFile;
