@@ -19,6 +19,10 @@ services: []
 # See docs/reference/settings.md. A change restarts the members one at a time.
 settings: {}
 
+# With OnDelete, an upgrade restarts no member, and a pod gets the change when you delete it. Use that to repair a member
+# that is down, because the chart then refuses a rolling update that would cost the cluster its majority.
+updateStrategy: RollingUpdate
+
 # Names of Secrets to mount at /etc/quorate/secrets/NAME, for settings that name a file.
 secretMounts: []
 

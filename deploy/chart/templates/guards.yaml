@@ -34,6 +34,29 @@
 {{- end }}
 {{- end }}
 
+{{- /*
+A rolling update restarts the pods from the highest number down, and waits for each. But it does not look at the pods
+with lower numbers (kubernetes/kubernetes#96218), so we count those that are down. The pods outlive the StatefulSet
+while the volumes are being enlarged.
+*/}}
+{{- if eq .Values.updateStrategy "RollingUpdate" }}
+{{- $size := dig "spec" "replicas" $members $running | int }}
+{{- $down := list }}
+{{- range until $size }}
+{{- $podName := printf "%s-%d" $name . }}
+{{- $pod := lookup "v1" "Pod" $.Release.Namespace $podName }}
+{{- $isReady := false }}
+{{- range dig "status" "conditions" list $pod }}
+{{- if and (eq .type "Ready") (eq .status "True") }}{{ $isReady = true }}{{ end }}
+{{- end }}
+{{- if or (not $isReady) (dig "metadata" "deletionTimestamp" "" $pod) }}
+{{- $down = append $down $podName }}
+{{- else if and (ge (len $down) (div $size 2)) (ne (dig "metadata" "annotations" "checksum/pod" "" $pod) (include "quorate.podChecksum" $)) }}
+{{- fail (printf "this upgrade would restart %s while %s %s not ready, and the cluster would lose its majority: upgrade when all members are ready. If a member needs this change to recover, upgrade with --set updateStrategy=OnDelete, delete its pod, and upgrade with --set updateStrategy=RollingUpdate once it is ready" $podName (join " and " $down) (eq (len $down) 1 | ternary "is" "are")) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- if .Values.admissionPolicy }}
 {{- $policy := printf "%s.%s.no-shrinking" $name .Release.Namespace }}
 apiVersion: admissionregistration.k8s.io/v1

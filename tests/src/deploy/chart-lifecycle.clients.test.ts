@@ -4,19 +4,17 @@
  */
 
 import assert from "node:assert/strict";
-import { generateKeyPairSync } from "node:crypto";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 
-import { ownAddress } from "@quorate/testkit/addresses";
-import { NodeProcess } from "@quorate/testkit/node-process";
 import { until } from "@quorate/testkit/wait";
 
-import { ControlPlane, LONG_MS } from "../etcd/kubernetes/control-plane.ts";
+import { LONG_MS } from "../etcd/kubernetes/control-plane.ts";
 import { CHART, helm, upgrade } from "./helm.ts";
 import { Kubelet } from "./kubelet.ts";
+import { Kubernetes } from "./kubernetes.ts";
 import { find, type KubernetesObject, type PodSpec } from "./objects.ts";
 
 const VALUES = "services={zookeeper},backup.enabled=true,backup.keep=2,admissionPolicy=true";
@@ -27,22 +25,8 @@ const FOUNDERS = ["quorate-0", "quorate-1", "quorate-2"];
 const ADDED = ["quorate-3", "quorate-4"];
 
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-release-"));
-const plane = new ControlPlane(directory);
+const plane = new Kubernetes(directory);
 const kubelet = new Kubelet(directory);
-let store: NodeProcess | undefined;
-
-async function startKubernetes(): Promise<void> {
-  const flags = ["--name=n1", "--services=etcd", `--host=${ownAddress()}`];
-  const log = path.join(directory, "store.log");
-  store = new NodeProcess({ arguments: [...flags, `--data-dir=${directory}/store`], log });
-  const key = path.join(directory, "signing.pem");
-  const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
-  fs.writeFileSync(key, privateKey.export({ type: "sec1", format: "pem" }));
-  await plane.startApiServer([`--etcd-servers=http://${await store.serves("etcd")}`], key);
-  const controllers = "statefulset,job,serviceaccount,garbagecollector,pvc-protection";
-  plane.startController("kube-controller-manager", "--leader-elect=false", `--controllers=${controllers}`);
-  await plane.kubectl(["label", "namespace/default", "pod-security.kubernetes.io/enforce=restricted"]);
-}
 
 async function list(kinds: string): Promise<readonly KubernetesObject[]> {
   const text = await plane.kubectl(["get", kinds, "-o", "json"]);
@@ -104,9 +88,9 @@ function backups(): readonly string[] {
 }
 
 void describe("a release of the chart", () => {
-  before(startKubernetes);
+  before(() => plane.startIn(directory));
   after(async () => {
-    await Promise.all([kubelet.stop(), plane.stop(), store?.killed()]);
+    await Promise.all([kubelet.stop(), plane.stop()]);
     fs.rmSync(directory, { recursive: true });
   });
 
@@ -140,11 +124,8 @@ async function installs(): Promise<void> {
   await command("quorate-0", "kv", "put", "greeting", "hello");
   const anonymous = ["quorate", "status", "--endpoints=localhost:7500", TLS[0]!];
   assert.equal((await kubelet.exec("quorate-0", anonymous)).status, 1);
-  // Report readiness as a kubelet does, because the chart reads it at the next upgrade.
-  const status = { phase: "Running", conditions: [{ type: "Ready", status: "True" }] };
-  for (const pod of FOUNDERS) {
-    await plane.kubectl(["patch", "pod", pod, "--subresource=status", "-p", JSON.stringify({ status })]);
-  }
+  // The chart reads the readiness at the next upgrade.
+  for (const pod of FOUNDERS) await plane.setReady(pod, true);
   await plane.kubectl(["wait", "statefulset/quorate", "--for=jsonpath={.status.readyReplicas}=3"]);
 }
 

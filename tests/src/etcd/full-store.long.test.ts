@@ -18,7 +18,7 @@ function probes(): readonly (readonly ["http" | "etcd", string])[] {
     return fs.readFileSync(new URL(`../../../deploy/${file}`, import.meta.url), "utf8");
   };
   const [, container = ""] = /:7500(\/health[^']*)'/.exec(read("Dockerfile")) ?? assert.fail();
-  const pod = read("chart/templates/members.yaml").matchAll(/httpGet: \{ path: "?([^\s"]+)"?, port: (\w+) \}/g);
+  const pod = read("chart/templates/_member-pod.tpl").matchAll(/httpGet: \{ path: "?([^\s"]+)"?, port: (\w+) \}/g);
   return [
     ["http", container],
     ...Array.from(pod, ([, path = "", port]) => [port === "http" ? port : "etcd", path] as const),
