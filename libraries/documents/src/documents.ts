@@ -337,8 +337,9 @@ export class Documents {
   /**
    * Copies all documents, deletions and revocations into another log, to change between a `database` and a `dataDir`.
    * The target must be empty, except for what an earlier attempt at this move has copied. Versions are not copied.
-   * Once the copying has begun, all instances of this log disconnect their editors and refuse changes. A move that
-   * fails ends that again, if it can reach the log. No editor may use the target until the call has resolved.
+   *
+   * Once the copying has begun, all instances of this log disconnect their editors and refuse changes. If the move
+   * fails, it reopens this log, if it can still reach it. The target serves nobody until a move has finished.
    * @param options - `timeoutMs` is an hour by default.
    * @throws QuorateError `refused`, before anything is copied, if the target has another history, or if a document has
    *   labelled versions and `dropLabelledVersions` is not set.

@@ -1,6 +1,7 @@
 /** Tests `moveTo` between two logs on disk. The PostgreSQL side is tested in tests/src/documents. */
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
@@ -11,6 +12,32 @@ import { until } from "@quorate/testkit/wait";
 import { type DocumentChange, Documents, type LoadRequest } from "@quorate/package/node";
 
 const OTHER_HISTORY = { code: "refused", outcome: "never", message: /another history of page.*an empty log/ };
+
+const UNFINISHED = /a move into this log has not finished/;
+
+/** The fields by which the tests recognise a command of the log. */
+interface Command {
+  readonly type: string;
+  readonly edits?: readonly object[];
+}
+
+/** Runs `action` just before a log executes the next command of this type. */
+function before(t: TestContext, documents: Documents, type: string, action: () => Promise<unknown>): void {
+  const { log } = Reflect.get(documents, "server").gateway;
+  const execute = log.execute.bind(log);
+  const { mock } = t.mock.method(log, "execute", (command: Command, reply: () => void) => {
+    if (command.type !== type) return execute(command, reply);
+    mock.restore();
+    void action().finally(() => execute(command, reply));
+  });
+}
+
+/** Makes all further edits of a log fail. Returns the function that ends this. */
+function fillStorage(t: TestContext, documents: Documents): () => void {
+  const { editing } = Reflect.get(documents, "server").gateway;
+  const { mock } = t.mock.method(editing, "quotaFault", () => ({ type: "full" }));
+  return () => mock.restore();
+}
 
 async function start(t: TestContext, options: object = {}): Promise<Documents> {
   const dataDir = await mkdtemp(path.join(os.tmpdir(), "quorate-moving-"));
@@ -54,19 +81,14 @@ test("an interrupted move can be repeated", async (t) => {
   await from.replace("deleted", { text: "old" });
   await from.delete("deleted");
   // The target stores the content of both, but neither the schema nor the deletion.
-  const { editing, log } = Reflect.get(to, "server").gateway;
-  const [store, execute] = [editing.store.bind(editing), log.execute.bind(log)];
-  const lose = (reply: (outcome: object) => void): void => reply({ type: "unknown" });
-  const mocks = [
-    t.mock.method(editing, "store", (edit: object, reply: () => void) =>
-      "load" in edit ? store(edit, reply) : lose(reply),
-    ),
-    t.mock.method(log, "execute", (command: { type: string }, reply: () => void) =>
-      command.type === "delete" ? lose(reply) : execute(command, reply),
-    ),
-  ];
+  const { log } = Reflect.get(to, "server").gateway;
+  const execute = log.execute.bind(log);
+  const { mock } = t.mock.method(log, "execute", (command: Command, reply: (outcome: object) => void) => {
+    const isLost = command.type === "delete" || command.edits?.some((edit) => !("load" in edit)) === true;
+    return isLost ? reply({ type: "unknown" }) : execute(command, reply);
+  });
   await assert.rejects(from.moveTo(to), { code: "unavailable", outcome: "unknown" });
-  for (const { mock } of mocks) mock.restore();
+  mock.restore();
   await from.moveTo(to);
   await assert.rejects(to.content().write("page", {}, { schema: 1 }), /schema 2/);
   await assert.rejects(to.content().apply("deleted", (await to.content().read("page"))!), /deleted/);
@@ -158,9 +180,81 @@ test("a write that reaches the log after a move is not acknowledged", async (t) 
 test("a move that fails leaves its source in use", async (t) => {
   const [from, to] = await Promise.all([start(t), start(t)]);
   await from.replace("page", { text: "old" });
-  t.mock.method(Reflect.get(to, "server").gateway.editing, "quotaFault", () => ({ type: "full" }));
+  fillStorage(t, to);
   await assert.rejects(from.moveTo(to), /the storage is full/);
   await from.replace("page", { text: "new" });
+});
+
+test("a second move that fails does not reopen a log that has been moved", async (t) => {
+  const [from, to, next] = await Promise.all([start(t), start(t), start(t)]);
+  await from.replace("page", { text: "old" });
+  await from.moveTo(to);
+  fillStorage(t, next);
+  await assert.rejects(from.moveTo(next), /the storage is full/);
+  await assert.rejects(from.replace("page", { text: "new" }), /has been moved/);
+});
+
+test("the target of an unfinished move serves nothing until the move has been repeated", async (t) => {
+  const [from, to, next] = await Promise.all([start(t), start(t), start(t)]);
+  await from.replace("page", { text: "old" });
+  const makeRoom = fillStorage(t, to);
+  await assert.rejects(from.moveTo(to), /the storage is full/);
+  makeRoom();
+  await assert.rejects(to.content().text("page"), UNFINISHED);
+  await assert.rejects(to.content().write("page", { text: "new" }), UNFINISHED);
+  await assert.rejects(to.replace("page", { text: "new" }), UNFINISHED);
+  await assert.rejects(to.moveTo(next), UNFINISHED);
+  await from.moveTo(to);
+  assert.equal(await to.content().text("page"), "old");
+  await to.replace("page", { text: "new" });
+});
+
+test("a move is refused if its target changes just before it is closed, and both logs stay in use", async (t) => {
+  const [from, to] = await Promise.all([start(t), start(t)]);
+  await from.replace("page", { text: "old" });
+  before(t, to, "revokeDocument", () => to.replace("other", { text: "new" }));
+  await assert.rejects(from.moveTo(to), /another history of other/);
+  for (const each of [from, to]) await each.replace("page", { text: "new" });
+});
+
+test("a move is refused if its target has loaded other content for a document during the copying", async (t) => {
+  const [from, to] = await Promise.all([start(t), start(t, { load: () => ({ text: "template" }) })]);
+  await from.replace("page", { text: "old" });
+  const { editing } = Reflect.get(to, "server").gateway;
+  const store = editing.store.bind(editing);
+  // The log refuses to keep the version, but the call has loaded the document by then.
+  const storeLate = (...call: unknown[]) =>
+    void Promise.allSettled([to.keep("page", "label")]).then(() => store(...call));
+  t.mock.method(editing, "store", storeLate, { times: 1 });
+  await assert.rejects(from.moveTo(to), /another history of page/);
+});
+
+test("an editor's update that reaches the log after a move is not acknowledged", async (t) => {
+  const [from, to, other] = await Promise.all([start(t), start(t), start(t)]);
+  await other.replace("page", { text: "late" });
+  const update = (await other.content().read("page"))!;
+  before(t, from, "edits", () => from.moveTo(to));
+  await assert.rejects(from.content().apply("page", update), { outcome: "unknown", message: /was moved while/ });
+});
+
+test("a move disconnects the editors of both logs", async (t) => {
+  const options = { authenticate: () => ({ user: "ann", access: "write" }) };
+  const [from, to] = await Promise.all([start(t, options), start(t, options)]);
+  const sockets = [from, to].map((each) => new WebSocket(`ws://${each.address("http")}/documents/page`));
+  await Promise.all(sockets.map((socket) => once(socket, "message")));
+  const reasons: string[] = [];
+  for (const [at, socket] of sockets.entries())
+    socket.addEventListener("close", ({ reason }) => (reasons[at] = reason));
+  await from.moveTo(to);
+  await until(() => sockets.every(({ readyState }) => readyState === WebSocket.CLOSED));
+  assert.match(reasons[0]!, /has been moved/);
+  assert.match(reasons[1]!, UNFINISHED);
+});
+
+test("no revocation can pass for the mark of a move", async (t) => {
+  const documents = await start(t);
+  await assert.rejects(documents.revoke({ document: "\0moved" }), { code: "refused" });
+  await documents.replace("page", { text: "new" });
 });
 
 test("a move copies revocations", async (t) => {

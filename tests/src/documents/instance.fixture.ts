@@ -73,7 +73,11 @@ export async function startInstance(t: TestContext, options: DocumentsOptions): 
     let refusal: string | undefined;
     provider.on("authenticationFailed", ({ reason }: { reason: string }) => (refusal = reason));
     await until(() => refusal !== undefined || (provider.isSynced && !provider.hasUnsyncedChanges));
-    if (refusal !== undefined) throw new Error(refusal);
+    if (refusal !== undefined) {
+      // Otherwise the provider might be reconnecting when the test ends, and `ws` throws if it is closed then.
+      close();
+      throw new Error(refusal);
+    }
     const text = doc.getText("text");
     const shows = (wanted: string) =>
       until("an editor shows the text", () => (assert.equal(text.toJSON(), wanted), true));

@@ -19,6 +19,7 @@ import type { Version } from "../state/versions.ts";
 import type { LoadFailure, Loading } from "../storage/loading.ts";
 import { rowOf } from "../storage/rows.ts";
 import { isRefused, type DocumentLog } from "../log/log.ts";
+import { isMark } from "../storage/moved-log.ts";
 
 export interface DocumentSummary {
   readonly name: string;
@@ -194,6 +195,7 @@ export class Administration {
    * Makes every session of a document authenticate again, on all nodes. A session's edits are not stored until it has.
    */
   revokeDocument(document: string): Promise<Answer<undefined>> {
+    if (isMark(document)) return Promise.resolve({ type: "refused", reason: "this name is reserved for moves" });
     return this.execute({ type: "revokeDocument", document });
   }
 

@@ -10,6 +10,7 @@ import type { HookCall, HookCalls } from "../hooks/hook-calls.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { type Author, IRREVOCABLE } from "../state/revocations.ts";
 import { type LoadFailure, type Loading, type OnLoaded, unreached } from "../storage/loading.ts";
+import { isFilling, UNFINISHED } from "../storage/moved-log.ts";
 import type { Credentials, Granted, Permission } from "./access.ts";
 import type { DocumentLog } from "../log/log.ts";
 
@@ -72,6 +73,7 @@ export class DocumentOpener {
   load(name: string, reply: OnLoaded, context?: string): void {
     this.log.catchUp(name, (isCurrent) => {
       if (!isCurrent) return reply(unreached(this.log));
+      if (isFilling(this.options.documents)) return reply({ type: "failed", reason: UNFINISHED });
       this.whenIntact(name, reply, context);
     });
   }

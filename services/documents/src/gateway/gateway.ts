@@ -13,7 +13,7 @@ import { Editing, type EditOutcome } from "../rooms/editing.ts";
 import { Rooms, type RoomsOptions } from "../rooms/rooms.ts";
 import { Stateless, type StatelessOptions } from "../rooms/stateless.ts";
 import type { DocumentStore } from "../state/document-store.ts";
-import { isMoved, MOVED, untilMoved } from "../storage/moved-log.ts";
+import { moveFault, whileOpen } from "../storage/moved-log.ts";
 import { Unloading, type UnloadingOptions } from "../storage/unloading.ts";
 import { Loading, type LoadingOptions } from "../storage/loading.ts";
 import { type Channel, CLOSE } from "../wire/channel.ts";
@@ -94,7 +94,7 @@ export class DocumentGateway {
     this.feed = new ChangeFeed(options, this.hooks, log);
     this.administration = new Administration({
       ...options,
-      log: untilMoved(log, documents),
+      log: whileOpen(log, documents),
       loading: this.loading,
       feed: this.feed,
     });
@@ -149,7 +149,7 @@ export class DocumentGateway {
       onStateless: (session, payload) => this.stateless.receive(session, payload),
     });
     this.connections.set(socket, connection);
-    const fault = isMoved(options.documents) ? MOVED : options.log.fault;
+    const fault = moveFault(options.documents) || options.log.fault;
     if (fault === "") connection.start();
     else socket.close(CLOSE.tryLater, fault);
     return connection;
@@ -194,8 +194,10 @@ export class DocumentGateway {
   }
 
   private checkRevoked(): void {
-    // Editors keep their unacknowledged edits, and send them again once they reach an instance with the new log.
-    if (isMoved(this.options.documents)) return this.disconnect(MOVED);
+    // A move's marks are revocations too. The editors that it disconnects keep their unacknowledged edits, and send
+    // them again once they reach an open log.
+    const fault = moveFault(this.options.documents);
+    if (fault !== "") return this.disconnect(fault);
     const { revocations } = this.options.documents;
     for (const connection of this.connections.values()) connection.checkRevoked(revocations);
   }

@@ -9,7 +9,7 @@ import type { Clock, Outcome, Quota } from "@quorate/service";
 import { type DocumentLog, isRefused } from "../log/log.ts";
 import type { DocumentResult, Edit, EditResult } from "../state/commands.ts";
 import { type DocumentStore, TOO_LARGE } from "../state/document-store.ts";
-import { isMoved, MOVED } from "../storage/moved-log.ts";
+import { moveFault } from "../storage/moved-log.ts";
 import { NextRun } from "./next-run.ts";
 
 export type EditOutcome =
@@ -101,9 +101,12 @@ export class Editing {
     return this.gathered.length + this.log.size > 0;
   }
 
-  /** Whether a document has everything in an update. A moved log never says so, because the new one may lack it. */
+  /**
+   * Whether a document has everything in an update, so that the update can be acknowledged without storing it. This is
+   * always false once a move has closed the log, because the update may have arrived too late to be copied.
+   */
   includes(name: string, update: Uint8Array): boolean {
-    if (isMoved(this.documents)) return false;
+    if (moveFault(this.documents) !== "") return false;
     return this.mayBeCopy(name, update) && includes(this.read(name), update);
   }
 
@@ -191,9 +194,12 @@ export class Editing {
     return update.length <= SHORT_BYTES + COPY_RATIO * bytes;
   }
 
-  /** Whether a move may have left the edit behind. A moved log still loads documents, because the move reads them. */
+  /**
+   * Whether a move has closed the log to this edit. Content from the `load` hook is still accepted, because the move
+   * has to load the documents that it reads, and stores its copies in the same way.
+   */
   private isTooLate({ load }: Edit): boolean {
-    return load === undefined && isMoved(this.documents);
+    return load === undefined && moveFault(this.documents) !== "";
   }
 
   private schedule(): void {
@@ -248,7 +254,7 @@ export class Editing {
    * would then have to apply it, and again after each restart.
    */
   private faultOf(edit: Edit): EditOutcome | undefined {
-    if (this.isTooLate(edit)) return { type: "refused", reason: MOVED };
+    if (this.isTooLate(edit)) return { type: "refused", reason: moveFault(this.documents) };
     const { name, update, load } = edit;
     try {
       const reason = this.documents.sizeFault(name, update, this.clock.now());

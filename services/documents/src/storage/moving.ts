@@ -4,8 +4,8 @@
  * whose tokens were revoked.
  *
  * A move never merges two histories, because neither log knows which of them is the later one. The target may have
- * only what an earlier attempt at the same move has copied. The source takes no changes once the copying has begun
- * (moved-log.ts).
+ * only what an earlier attempt at the same move has copied. Both logs are closed to their users before the copying
+ * begins (moved-log.ts).
  */
 
 import { includes } from "@quorate/crdt/document";
@@ -17,7 +17,7 @@ import { STORAGE_FULL } from "../rooms/editing.ts";
 import type { DocumentCommand, Edit } from "../state/commands.ts";
 import type { DocumentStore } from "../state/document-store.ts";
 import { type LoadFailure, NO_CONTENT } from "./loading.ts";
-import { isMoved, MARKS } from "./moved-log.ts";
+import { isFilling, isMark, isMoved, MARKS, UNFINISHED } from "./moved-log.ts";
 
 /** The log that a move reads or writes. */
 export interface MoveEnd {
@@ -66,13 +66,21 @@ export async function move(from: MoveEnd, to: MoveEnd, options: MoveOptions): Pr
   const checked = await check(from, to, options);
   if (checked.type !== "done") return checked;
   if (!options.mayWrite()) return UNKNOWN;
-  const wasMoved = isMoved(from.documents);
-  let outcome = wasMoved ? DONE : await execute(from, { type: "revokeDocument", document: MARKS.moved });
-  // The source may have changed between the check and the mark.
-  if (outcome.type === "done" && !wasMoved) outcome = await check(from, to, options);
+  const [wasMoved, wasFilling] = [isMoved(from.documents), isFilling(to.documents)];
+  let outcome = await mark(to, MARKS.filling);
+  if (outcome.type === "done") outcome = await mark(from, MARKS.moved);
+  // Either log may have changed between the check and its mark.
+  if (outcome.type === "done") outcome = await check(from, to, options);
   if (outcome.type === "done") outcome = await copyAll(from, to, options);
-  if (outcome.type !== "done" && !wasMoved) await execute(from, { type: "revokeDocument", document: MARKS.resumed });
+  // Nothing has been copied, so the target may go on as it was.
+  else if (!wasFilling) await mark(to, MARKS.filled);
+  if (outcome.type === "done") return mark(to, MARKS.filled);
+  if (!wasMoved) await mark(from, MARKS.resumed);
   return outcome;
+}
+
+function mark(end: MoveEnd, name: string): Promise<Outcome> {
+  return execute(end, { type: "revokeDocument", document: name });
 }
 
 async function check(from: MoveEnd, to: MoveEnd, { mayWrite, dropLabelledVersions }: MoveOptions): Promise<Outcome> {
@@ -83,15 +91,16 @@ async function check(from: MoveEnd, to: MoveEnd, { mayWrite, dropLabelledVersion
     ...(dropLabelledVersions ? [] : names).map((name) => () => checkVersions(name, from)),
   ];
   const checked = await runAll(checks, mayWrite);
-  if (checked.type !== "done" || !isMoved(to.documents)) return checked;
-  return { type: "refused", reason: `the target has been moved itself: ${USE_EMPTY_LOG}` };
+  if (checked.type !== "done") return checked;
+  if (isMoved(to.documents)) return { type: "refused", reason: `the target has been moved itself: ${USE_EMPTY_LOG}` };
+  return isFilling(from.documents) ? { type: "refused", reason: UNFINISHED } : DONE;
 }
 
 async function copyAll(from: MoveEnd, to: MoveEnd, { mayWrite }: MoveOptions): Promise<Outcome> {
-  const [{ administration }, names] = [to.gateway, await from.names()];
-  const all = from.documents.revocations.all().filter(({ name }) => name !== MARKS.moved && name !== MARKS.resumed);
+  const names = await from.names();
+  const all = from.documents.revocations.all().filter(({ scope, name }) => scope === "user" || !isMark(name));
   const revocations = all.map(({ scope, name }) => () => {
-    return scope === "user" ? administration.revoke(name) : administration.revokeDocument(name);
+    return execute(to, scope === "user" ? { type: "revoke", user: name } : { type: "revokeDocument", document: name });
   });
   return runAll([...revocations, ...names.map((name) => () => copy(name, from, to))], mayWrite);
 }
@@ -119,7 +128,7 @@ async function checkHistory(name: string, from: MoveEnd, to: MoveEnd): Promise<O
   const original = await read(from, name);
   if (original.type !== "done") return original;
   if (original.value !== undefined && isCopy(present.value, original.value)) return DONE;
-  return { type: "refused", reason: `the target has another history of ${name}: ${USE_EMPTY_LOG}` };
+  return otherHistory(name);
 }
 
 async function checkVersions(name: string, from: MoveEnd): Promise<Outcome> {
@@ -170,24 +179,32 @@ async function write(to: MoveEnd, document: MovedDocument): Promise<Outcome> {
   const load = { type: "row", unloads: documents.unloadsOf(name) } as const;
   const loaded = await store(to, { name, schema: 0, isFirst: false, update, load });
   if (loaded.type !== "done") return loaded;
+  // The log also ignores the content if a `load` hook of the target came first.
+  const present = await read(to, name);
+  if (present.type !== "done") return present;
+  if (present.value === undefined || !includes(copyOf(present.value.update), update)) return otherHistory(name);
   if (isDeleted) {
     const command = { type: "delete", name } as const;
     return execute(to, context === undefined ? command : { type: "awaited", command, context });
   }
   if (schema === 0 && !isUndelivered) return DONE;
   // An edit sets the schema, and makes the `change` hook due.
-  const edited = await store(to, { name, schema: latest, isFirst: false, update: NO_CONTENT });
+  const edit = { name, schema: latest, isFirst: false, update: NO_CONTENT };
+  const edited = await execute(to, { type: "edits", edits: [edit] });
   if (edited.type !== "done" || context === undefined) return edited;
-  // A replacement that changes nothing gives the hook its context.
+  // The context for the hook travels with an `awaited` command, so wrap a replacement that changes nothing in one.
   const restores = documents.documents.get(name)?.restores ?? 0;
   return execute(to, { type: "awaited", command: { type: "replace", name, restores, update: NO_CONTENT }, context });
 }
 
+/** Executes a command directly in the log, which lets it pass although the log is closed to its users. */
 function execute({ gateway }: MoveEnd, command: DocumentCommand): Promise<Outcome> {
   return new Promise((resolve) =>
-    gateway.log.execute(command, (outcome) =>
-      resolve(outcome.type === "done" && outcome.result.type === "done" ? DONE : UNKNOWN),
-    ),
+    gateway.log.execute(command, (outcome) => {
+      if (outcome.type !== "done") return resolve(UNKNOWN);
+      const results = outcome.result.type === "edits" ? outcome.result.results : [outcome.result];
+      resolve(results.every(({ type }) => type === "done") ? DONE : UNKNOWN);
+    }),
   );
 }
 
@@ -211,6 +228,10 @@ function isCopy(present: MovedDocument, original: MovedDocument): boolean {
   const awaitsDeletion = original.isDeleted && !present.wasReplaced;
   if (present.isDeleted !== original.isDeleted && !awaitsDeletion) return false;
   return includes(copyOf(present.update), original.update) && includes(copyOf(original.update), present.update);
+}
+
+function otherHistory(name: string): Failure {
+  return { type: "refused", reason: `the target has another history of ${name}: ${USE_EMPTY_LOG}` };
 }
 
 function cannotMove(name: string, reason: string): Failure {
