@@ -6,28 +6,25 @@
  * role can use the tables only after an explicit grant.
  */
 
-import { atMost, QuorateError } from "@quorate/calls";
+import { atMost, detached, LONGEST_TIMER_MS, QuorateError } from "@quorate/calls";
 import type pg from "pg";
 
-import type { Connection, Wait } from "./connection.ts";
+import type { Server } from "./address.ts";
+import { type Connection, loadDriver, type Wait } from "./connection.ts";
 
 /**
- * Selects the path if this connection has set it, unless it leads to the same schema as PostgreSQL's default does. The
- * first entry counts too, because `current_schema` skips a schema that a migration has yet to create.
+ * Selects the search path if this connection has set it, unless it leads to the same schema as PostgreSQL's default.
+ * The query also looks at the path's first entry, because `current_schema()` skips a schema that does not exist yet.
  */
 const OWN_PATH = `SELECT setting FROM pg_catalog.pg_settings WHERE name = 'search_path' AND source IN ('client', 'session')
   AND (current_schema() IN ('public', current_user)
     AND lower(btrim(split_part(setting, ',', 1), ' "')) IN ('public', '$user', lower(current_user))) IS NOT TRUE`;
 
-/** The question to one of a pool's own connections, which are the only ones that its `connect` listeners prepare. */
-interface Probe {
-  /** Whether the pool had no connection to spare when it was asked. */
-  readonly isQueued: boolean;
-  readonly ended: Promise<void>;
-  answer?: { readonly path: string | undefined } | { readonly error: unknown };
-}
+/** How long the check waits for a pool's `connect` listeners, and how long it keeps their connection afterwards. */
+const LISTENER_MS = 1000;
 
-const probes = new WeakMap<object, Probe>();
+/** The check of each pool. It resolves to the path that the pool's listeners set, unless that path is acceptable. */
+const checks = new WeakMap<object, Promise<string | undefined>>();
 
 /** @throws QuorateError `refused` if the connection's own settings have led it to another schema. */
 export async function refuseSearchPath(connection: Connection, wait: Wait): Promise<void> {
@@ -43,32 +40,46 @@ async function pathOfConnection(connection: Connection, wait: Wait): Promise<str
 }
 
 /** Returns the path that the `connect` listeners of the application's pool choose. */
-async function pathOfPool(connection: Connection, wait: Wait): Promise<string | undefined> {
+async function pathOfPool({ server }: Connection, { timeoutMs }: Wait): Promise<string | undefined> {
   // The cast is safe, because the application has passed a `Pool` of `pg`.
-  const pool = connection.server.pool as pg.Pool | undefined;
-  if (pool === undefined || pool.listenerCount("connect") === 0 || (pool.ending && !probes.has(pool))) return undefined;
-  const probe = probes.getOrInsertComputed(pool, () => ask(pool));
-  if (probe.isQueued && probe.answer === undefined) {
-    // The pool's connections may all be waiting for this call. So it goes on, and those after the answer are refused.
-    void probe.ended.then(() => probe.answer && "path" in probe.answer && probe.answer.path && connection.close());
-    return undefined;
+  const pool = server.pool as pg.Pool | undefined;
+  if (pool === undefined || pool.listenerCount("connect") === 0) return undefined;
+  const check = checks.getOrInsertComputed(pool, () => detached(() => runListeners(server, pool, timeoutMs)));
+  try {
+    if (await atMost(timeoutMs, check)) return await check;
+    throw new Error("the check of the pool's connect listeners got no answer");
+  } catch (error) {
+    checks.delete(pool);
+    throw error;
   }
-  await atMost(wait.timeoutMs, probe.ended);
-  const { answer = { error: new Error("the application's pool has not answered") } } = probe;
-  if ("path" in answer) return answer.path;
-  probes.delete(pool);
-  throw answer.error;
 }
 
-function ask(pool: pg.Pool): Probe {
-  const probe: Probe = {
-    isQueued: pool.waitingCount >= pool.idleCount + pool.options.max - pool.totalCount,
-    ended: pool.query<{ setting: string }>(OWN_PATH).then(
-      ({ rows }) => void (probe.answer = { path: rows[0]?.setting }),
-      (error: unknown) => void (probe.answer = { error }),
-    ),
+/**
+ * Runs a pool's `connect` listeners on a separate connection, and returns the path that they have set there. A
+ * connection from the pool itself would not do, because the pool may be full, and does not wait for its listeners.
+ */
+async function runListeners(server: Server, pool: pg.Pool, timeoutMs: number): Promise<string | undefined> {
+  const { Pool } = await loadDriver();
+  // A listener may still have a query under way afterwards. Closing the connection under it would end the process with
+  // an unhandled rejection, so we leave the closing to the idle timeout of a second pool.
+  const own = {
+    min: 0,
+    idleTimeoutMillis: LISTENER_MS,
+    connectionTimeoutMillis: Math.min(timeoutMs, LONGEST_TIMER_MS),
   };
-  return probe;
+  // The cast is safe because the settings are those of a pool.
+  const spare = new Pool({ ...(server.settings() as pg.PoolConfig), ...own, allowExitOnIdle: true });
+  const client = await spare.on("error", () => {}).connect();
+  client.on("error", () => {});
+  const socket: { unref?: () => void; destroy: unknown } = client.connection.stream;
+  socket.unref?.();
+  try {
+    const listening = pool.listeners("connect").map((listener) => Promise.try(() => listener.call(pool, client)));
+    await atMost(LISTENER_MS, Promise.allSettled(listening));
+    return (await client.query<{ setting: string }>(OWN_PATH)).rows[0]?.setting;
+  } finally {
+    client.release();
+  }
 }
 
 function refuse(path: string | undefined): void {

@@ -145,7 +145,7 @@ test("a write of keys that hangs holds up no lock", async (t) => {
   assert.equal(new Set(await writes).size, 10);
 });
 
-test("a client on a full pg.Pool copies its settings, but uses none of its connections, parsers or listeners", async (t) => {
+test("a client on a full pg.Pool copies its settings, but is not affected by its connections, parsers or listeners", async (t) => {
   const { address, name, sql } = await start(t);
   const types = { getTypeParser: () => () => "parsed" };
   const pool = new pg.Pool({
@@ -157,7 +157,7 @@ test("a client on a full pg.Pool copies its settings, but uses none of its conne
     types,
     onConnect: (connection): unknown => connection.query("SET ROLE app"),
   });
-  const listener = t.mock.fn();
+  const listener = t.mock.fn((db: pg.PoolClient) => void db.query("SET default_transaction_read_only = on"));
   pool.on("connect", listener);
   const busy = await pool.connect();
   atEnd(t, () => (busy.release(), pool.end()));
@@ -166,7 +166,8 @@ test("a client on a full pg.Pool copies its settings, but uses none of its conne
   assert.equal(await q.get("a"), "1");
   await q.close();
   assert.equal(await sql("SELECT nspowner::regrole FROM pg_namespace WHERE nspname = 'quorate_client'"), "app");
-  assert.equal(listener.mock.callCount(), 1);
+  // The listener has run for the pool's connection, and for the check of its search path.
+  assert.equal(listener.mock.callCount(), 2);
   assert.deepEqual((await busy.query("SELECT 1 AS one")).rows, [{ one: "parsed" }]);
   await until(async () => (await sql(`SELECT count(*) ${OWN}`)) === "0");
 });
