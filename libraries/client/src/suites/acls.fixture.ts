@@ -88,7 +88,12 @@ export function testAcls(server: string, start: StartServer): void {
     for (const permissions of [CREATE_READ, CREATE_READ_DELETE]) {
       await using q = await clientBelow(`/login-${permissions}`, [everybody(permissions)]);
       await useAllRights(q);
-      if (permissions === CREATE_READ) await assert.rejects(q.delete("top"), /noAuth.*cdrw on the key and on its dir/);
+      if (permissions === CREATE_READ) {
+        await assert.rejects(
+          q.delete("top"),
+          new RegExp(`noAuth.*cdrw on /login-${permissions}/top and on its parent`),
+        );
+      }
       for (const key of ["flags/a", "top"])
         assert.equal((await stranger.request(setData(`/login-${permissions}/${key}`, "off"))).code, Code.noAuth);
 

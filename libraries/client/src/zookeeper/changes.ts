@@ -22,6 +22,7 @@ import {
   remove,
   SEQUENTIAL,
   setData,
+  targetOf,
   type Stat,
   sync,
 } from "@quorate/zookeeper/client";
@@ -91,7 +92,7 @@ class Attempt {
       return { type: "committed", revision: reply.zxid, deleted: this.deleted };
     }
     if (failure.index < places.length) return { type: "lost" };
-    if (!RACES.has(failure.code)) throw refusal(failure.code);
+    if (!RACES.has(failure.code)) throw refusal(failure.code, targetOf(this.operations[failure.index]!));
     return undefined;
   }
 

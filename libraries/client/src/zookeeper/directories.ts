@@ -46,7 +46,7 @@ const CREATOR: Acl[number] = { permissions: OWN_RIGHTS, scheme: "auth", id: "" }
 
 /** Reads the reply to `getAcl`. Returns undefined if the node does not exist. */
 export function guardedIn(path: string, reply: Reply): Guarded | undefined {
-  return isMissing(reply) ? undefined : { path, ...readAclAndStat(reply.body) };
+  return isMissing(reply, path) ? undefined : { path, ...readAclAndStat(reply.body) };
 }
 
 /** Returns the current state of a directory, after creating it and those above it if they are missing. */
@@ -55,7 +55,8 @@ export async function directory(session: Caller, path: string): Promise<Guarded>
     const [, reply] = await session.callAll([sync(path), getAcl(path)], READ);
     const found = guardedIn(path, reply);
     if (found !== undefined) return found;
-    // Thousands of calls may miss the same directory at once. If another call's attempt fails, this one makes its own.
+    // Thousands of calls may find the same directory missing at once, so only one creates it, and the others wait. If
+    // that attempt fails, each of the others goes round the loop again.
     const { creations } = session;
     const running = creations.get(path)?.catch(() => {});
     if (running === undefined)
@@ -70,7 +71,7 @@ export async function directory(session: Caller, path: string): Promise<Guarded>
 async function createDirectory(session: Caller, path: string): Promise<void> {
   const acl = await aclBelow(session, await directory(session, parentOf(path)!));
   const { code } = await session.call(create(path, { data: null, acl }), READ);
-  if (code !== Code.ok && code !== Code.nodeExists && code !== Code.noNode) throw refusal(code);
+  if (code !== Code.ok && code !== Code.nodeExists && code !== Code.noNode) throw refusal(code, path);
 }
 
 /**

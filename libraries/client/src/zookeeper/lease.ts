@@ -103,7 +103,7 @@ export class ZooKeeperLease implements Session {
     const reads = [sync(path), read("exists", path), readEphemerals(path)] as const;
     const [, node, own] = await this.session.callAll(reads, READ);
     expectOk(own);
-    if (isMissing(node) || !readChildren(own.body).includes(path) || !this.owns(path)) return true;
+    if (isMissing(node, path) || !readChildren(own.body).includes(path) || !this.owns(path)) return true;
     const { type } = await commit(this.session, {
       changes: [{ type: "delete", keys: key }],
       conditions: [{ key, revision: readStat(node.body).mzxid }],

@@ -109,7 +109,7 @@ export class OwnEntry {
       const parent = queue ?? guardedIn(above, replies.at(-1)!) ?? (await ensureDirectory(session, above));
       const acl = await aclBelow(session, parent, queue !== undefined);
       const operations: Operation[] = [create(start, { data, acl, flags: EPHEMERAL | SEQUENTIAL })];
-      if (queue === undefined || (list !== undefined && isMissing(list))) {
+      if (queue === undefined || (list !== undefined && isMissing(list, directory))) {
         operations.unshift(create(directory, { data: null, acl, flags: CONTAINER }));
       } else if (list !== undefined && !request.isShared) {
         // This check fails if anybody has joined since the read, so a call that loses never stands in the way of the
@@ -124,7 +124,7 @@ export class OwnEntry {
       const failure = readFailure(reply.body);
       if (failure === undefined) return this.view.read(onFailure);
       this.mayExist = false;
-      if (failure.code !== Code.noNode && failure.code !== Code.nodeExists) throw refusal(failure.code);
+      if (failure.code !== Code.noNode && failure.code !== Code.nodeExists) throw refusal(failure.code, directory);
     }
   }
 
@@ -142,7 +142,7 @@ export class OwnEntry {
 
   private async placeOf(path: string, isHeld: boolean, onFailure: OnFailure): Promise<Place> {
     const reply = await this.session.call(read("exists", path), { ...READ, onFailure });
-    if (isMissing(reply)) throw lostLock(this.request.name);
+    if (isMissing(reply, path)) throw lostLock(this.request.name);
     const { validity } = this.shared;
     const place = new Place({
       id: path,
@@ -184,7 +184,7 @@ export class OwnEntry {
     const event = this.session.event(id, this.ending.signal);
     // Use `getData`, because `exists` would leave a watch on a missing node for as long as the connection lasts.
     const reply = await this.session.call(read("getData", id, true), BACKGROUND);
-    if (isMissing(reply) || readNode(reply.body).stat.version !== 0) return false;
+    if (isMissing(reply, id) || readNode(reply.body).stat.version !== 0) return false;
     await event;
     return true;
   }
@@ -203,7 +203,8 @@ export class OwnEntry {
         try {
           if (path === undefined) await this.findAndDelete();
           else
-            wasBroken = isMissing(await session.call(remove(path), { mayRepeat: false })) && shared.validity.isCertain;
+            wasBroken =
+              isMissing(await session.call(remove(path), { mayRepeat: false }), path) && shared.validity.isCertain;
           return;
         } catch (error) {
           if (!(error instanceof QuorateError)) throw error;
@@ -224,7 +225,7 @@ export class OwnEntry {
   private async findAndDelete(): Promise<void> {
     const [, own] = await this.session.callAll([sync(this.start), readEphemerals(this.start)], READ);
     expectOk(own);
-    for (const path of readChildren(own.body)) isMissing(await this.session.call(remove(path), READ));
+    for (const path of readChildren(own.body)) isMissing(await this.session.call(remove(path), READ), path);
   }
 }
 
@@ -241,7 +242,7 @@ export async function breakLock(session: Caller, name: string): Promise<number> 
   const breaking = (status?.holders ?? []).map(async ({ id, value }) => {
     const path = pathOf(session, id);
     const change = readLabel(id).hasDelay ? setData(path, Buffer.from(value).toString("latin1")) : remove(path);
-    return !isMissing(await session.call(change, { mayRepeat: false }));
+    return !isMissing(await session.call(change, { mayRepeat: false }), path);
   });
   return (await Promise.all(breaking)).filter(Boolean).length;
 }

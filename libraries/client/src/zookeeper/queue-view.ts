@@ -113,7 +113,7 @@ export class QueueView {
     // A lock's waiters go in order. The first waits for only one node, so that a release wakes only one client.
     const { path } = queue.slice(0, first).findLast((node) => !(queue[first]!.isShared && node.isShared))!;
     const event = session.event(path, signal);
-    if (!isMissing(await session.call(read("getData", path, true), BACKGROUND))) await event;
+    if (!isMissing(await session.call(read("getData", path, true), BACKGROUND), path)) await event;
   }
 
   private endWait(path: string): boolean {
@@ -124,7 +124,7 @@ export class QueueView {
 
 /** Returns the entries in a reply to `getChildren2`, with the oldest first. */
 export function queueIn(directory: string, reply: Reply): readonly Node[] {
-  if (isMissing(reply)) return [];
+  if (isMissing(reply, directory)) return [];
   const nodes = readChildren(reply.body).flatMap((name) => {
     const number = SEQUENCE.exec(name)?.[1];
     if (number === undefined) return [];

@@ -81,13 +81,13 @@ export async function readOne(session: Caller, path: string): Promise<TreeNode |
 }
 
 function nodeIn(path: string, reply: Reply): TreeNode | undefined {
-  return isMissing(reply) ? undefined : { path, ...readNode(reply.body) };
+  return isMissing(reply, path) ? undefined : { path, ...readNode(reply.body) };
 }
 
 /** All nodes below a directory with paths that begin with `prefix`. */
 async function readBelow(session: Caller, directory: string, prefix: string): Promise<readonly TreeNode[]> {
   const reply = await session.call(read("getChildren2", directory), READ);
-  if (isMissing(reply)) return [];
+  if (isMissing(reply, directory)) return [];
   const children = readChildren(reply.body).map((name) => childOf(directory, name));
   const wanted = children.filter((path) => path.startsWith(prefix) && path !== SYSTEM);
   const nodes = await Promise.all(wanted.map((path) => readTree(session, path, prefix)));
@@ -107,19 +107,21 @@ function entryOf(session: Caller, { path, data = "", stat }: TreeNode): Entry {
 }
 
 /** Whether the node does not exist. @throws QuorateError for other errors */
-export function isMissing({ code }: Reply): boolean {
+export function isMissing({ code }: Reply, path: string): boolean {
   if (code === Code.ok) return false;
   if (code === Code.noNode) return true;
-  throw refusal(code);
+  throw refusal(code, path);
 }
 
 /** @throws QuorateError for an error code */
-export function expectOk({ code }: Reply): void {
-  if (code !== Code.ok) throw refusal(code);
+export function expectOk({ code }: Reply, path?: string): void {
+  if (code !== Code.ok) throw refusal(code, path);
 }
 
-export function refusal(code: number): QuorateError {
+/** @param path - The node for which the operation was refused. Only an operation on no single node lacks it. */
+export function refusal(code: number, path?: string): QuorateError {
   const [name] = Object.entries(Code).find(([, each]) => each === code) ?? ["error"];
-  const remedy = code === Code.noAuth ? ": grant this client the permissions cdrw on the key and on its directory" : "";
+  const isDenied = code === Code.noAuth && path !== undefined;
+  const remedy = isDenied ? `: grant this client the permissions cdrw on ${path} and on its parent` : "";
   return new QuorateError("refused", `ZooKeeper has refused the call: ${name} (${code})${remedy}`);
 }

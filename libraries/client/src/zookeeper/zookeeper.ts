@@ -90,7 +90,7 @@ export class ZooKeeper implements Backend {
         // harmless, since a server keeps only one such watch.
         const options = { mayRepeat: true, isBackground: !isFirst, signal };
         const caller = this.session.within(isFirst ? limit : undefined);
-        expectOk(await caller.call(watchTree(directory), options));
+        expectOk(await caller.call(watchTree(directory), options), directory);
         yield await readState(caller, { prefix });
         outageLog.succeeded();
         isFirst = false;
@@ -104,8 +104,9 @@ export class ZooKeeper implements Backend {
   }
 
   async members(limit?: Limit): Promise<readonly ClusterMember[]> {
-    const reply = await this.session.call(read("getData", childOf("/zookeeper", "config")), { ...READ, limit });
-    const text = isMissing(reply) ? "" : (readNode(reply.body).data ?? "");
+    const path = childOf("/zookeeper", "config");
+    const reply = await this.session.call(read("getData", path), { ...READ, limit });
+    const text = isMissing(reply, path) ? "" : (readNode(reply.body).data ?? "");
     // Each line looks like `server.1=10.0.0.1:2888:3888:participant;0.0.0.0:2181`.
     const lines = text.matchAll(/^server\.(\d+)=([^;\n]*?):\d+:\d+[^;\n]*(?:;(?:(.*):)?(\d+))?$/gm);
     return Array.from(lines, ([, name = "", host, own, port]) => {

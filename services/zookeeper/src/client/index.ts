@@ -23,6 +23,7 @@ export {
   SEQUENTIAL,
   setData,
   sync,
+  targetOf,
   watchTree,
   writeAcl,
 } from "./requests.ts";

@@ -1,6 +1,7 @@
 /** Builds client requests. Each consists of an opcode and an encoded record. */
 
 import { Read } from "../gateway/opcodes.ts";
+import { JuteReader } from "../wire/reader.ts";
 import { JuteWriter } from "../wire/writer.ts";
 import { type Acl, OPEN_ACL } from "../state/acl.ts";
 import { Op } from "../state/requests.ts";
@@ -80,6 +81,11 @@ export function multi(...operations: readonly Operation[]): Operation {
     out.boolean(true);
     out.int(-1);
   });
+}
+
+/** Returns the path of an operation that can be part of a {@link multi}. All such records begin with it. */
+export function targetOf({ record }: Operation): string {
+  return new JuteReader(record).text();
 }
 
 /** The read operations that take a path and a watch flag. */
