@@ -400,3 +400,9 @@ test("files that name a list are created side by side, and a failover answers th
   master.failOver();
   assert.equal(master.answers.get(call)?.type, "notMaster");
 });
+
+test("the opens of the root with which clients withdraw their lock requests run side by side", () => {
+  const master = masterWithList();
+  for (const handle of [2, 3]) master.open(handle, "/", { create: "must", retries: handle });
+  assert.equal(master.delayed.length, 2);
+});

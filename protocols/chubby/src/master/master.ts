@@ -193,7 +193,7 @@ export class Master {
     }
     if (isStale) return step.answer(call, NOT_MASTER);
     if (op.type === "open" && op.mode !== undefined) {
-      // The `acquire` has the next id. It has ended already if the log has refused it.
+      // `execute` has given this call's `acquire` the next id. If that is no longer running, the log has refused it.
       if (!this.running.has(id + 1)) return step.answer(call, requested(step.cell, op, result));
       this.running.set(id + 1, { type: "lock", call, op, opened: result });
       return;

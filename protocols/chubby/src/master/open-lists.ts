@@ -1,14 +1,16 @@
 /**
- * Upholds one rule for access control lists: no change may leave a file with permissions that name a list to which any
- * client could add itself. It makes no difference whether the change is to the file, to the list, to a list that guards
- * that list, or to the directory in which a missing list would be created.
+ * An access control list protects nothing if any client can add its own name to it. So the master refuses every change
+ * after which a file's permissions would name such an open list. The change may be to the file, to the list, to another
+ * list that says who may write the first one, or to the directory in which a missing list would be created.
  *
- * The master checks this instead of the cell, so that the commands in an existing log keep their results, and members
- * of an earlier release apply new commands alike. `permission-order.ts` keeps the checked state from going stale.
+ * The check is in the master, and not in the cell's state machine. That way the commands in an existing log keep their
+ * results, and members of an earlier release reach the same state as current ones. `permission-order.ts` makes sure
+ * that no conflicting change is executed between a check and its command.
  */
 
 import { ACL_DIRECTORY, admitsEveryone } from "../cell/access.ts";
 import type { Cell } from "../cell/cell.ts";
+import type { OpenOp } from "../cell/commands.ts";
 import { isPath, parentOf, ROOT } from "../cell/paths.ts";
 import { type Acl, type FileNode, RIGHTS } from "../cell/records.ts";
 import { type Refused, refused } from "../cell/results.ts";
@@ -31,23 +33,32 @@ export function affectsLists(path: string): boolean {
   return path === ROOT || `${path}/`.startsWith(`${ACL_DIRECTORY}/`);
 }
 
-/** Returns the change that may be proposed, or the refusal of one that would break the rule. */
+/** Whether an `open` could create its file. The root always exists, and clients open it to withdraw a lock request. */
+export function mayCreate({ create, path }: OpenOp): boolean {
+  return create !== "never" && path !== ROOT;
+}
+
+/** Returns the change to propose, or a refusal if the change would break the rule. */
 export function guarded(cell: Cell, op: Change): Change | Refused {
   const edit = editOf(cell, op);
   const reason = edit && faultOf(cell, edit);
   if (reason === undefined) return op;
   if (op.type !== "open" || cell.files.get(op.path) === undefined) return refused("badRequest", reason);
-  // The file exists, so the call is harmless, unless a pending change deletes the file first.
+  // The file exists, so this `open` would not create it. But a pending change may delete the file first, so take away
+  // the call's permission to create it.
   return op.create === "must" ? refused("exists", `${op.path} exists`) : { ...op, create: "never" };
 }
 
-/** Returns undefined for a call that changes no file, which includes a repetition and one that the cell will refuse. */
+/**
+ * Works out what a call would do to its file. Returns undefined if it changes no file, for example because it repeats
+ * an earlier call, or because the cell will refuse it.
+ */
 function editOf({ files, handles }: Cell, op: Change): Edit | undefined {
   if (op.type !== "open" && op.type !== "set" && op.type !== "setAcl" && op.type !== "delete") return undefined;
   const handle = handles.get(op.session, op.handle);
   if (op.type === "open") {
     const { path, acl, contents, isEphemeral } = op;
-    if (op.create === "never" || handle?.path === path || !isPath(path)) return undefined;
+    if (!mayCreate(op) || handle?.path === path || !isPath(path)) return undefined;
     const inherited = nearest((each) => files.get(each), parentOf(path)).acl;
     return { path, acl, file: { acl: acl ?? inherited, contents, isEphemeral } };
   }
@@ -61,6 +72,7 @@ function editOf({ files, handles }: Cell, op: Change): Edit | undefined {
   return path !== ROOT && files.isEmpty(path) ? { path, file: undefined } : undefined;
 }
 
+/** Returns why an edit would break the rule, or undefined if it would not. */
 function faultOf({ files }: Cell, { path, file, acl }: Edit): string | undefined {
   const before: Tree = (each) => files.get(each);
   const after: Tree = (each) => (each === path ? file : files.get(each));
@@ -83,7 +95,8 @@ function faultOf({ files }: Cell, { path, file, acl }: Edit): string | undefined
 
 /** Explains how any client could get onto a list. Returns undefined if there is no way. */
 function openingOf(tree: Tree, list: string): string | undefined {
-  // The loop also visits the lists that it adds, which are those whose members may change an earlier one.
+  // Whoever may write or change a list can join it, so the lists that grant those rights have to be examined too. The
+  // loop adds them to the set over which it iterates.
   const guards = new Set([list]);
   for (const path of guards) {
     // A missing list can be created by whoever may write the nearest directory above it.
@@ -101,6 +114,7 @@ function openingOf(tree: Tree, list: string): string | undefined {
   return undefined;
 }
 
+/** Returns the file at a path, or the nearest directory above it if the file is missing. */
 function nearest(tree: Tree, path: string): FileState {
   for (let at = path; ; at = parentOf(at)) {
     const file = tree(at);

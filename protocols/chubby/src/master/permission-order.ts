@@ -1,13 +1,16 @@
 /**
- * Orders the changes that `open-lists.ts` checks, so that no pending change can outdate a check. It works like a
- * read-write lock: a change to a list runs alone, while changes that only name lists run side by side. All other
- * changes pass at once. A failover needs no care, because the cell ignores the pending commands of an earlier master.
+ * Orders the changes that concern permissions. `open-lists.ts` checks each of them against the cell's current state,
+ * and that check would be wrong if a conflicting change were still on its way through the log.
+ *
+ * The order works like a read-write lock: a change to a list runs alone, while changes that only name lists run side by
+ * side. All other changes pass at once. A new master can start with an empty queue, because the cell ignores the
+ * pending commands of an earlier master.
  */
 
 import type { Cell } from "../cell/cell.ts";
 import type { LockMode } from "../cell/records.ts";
 import type { Change } from "./calls.ts";
-import { affectsLists } from "./open-lists.ts";
+import { affectsLists, mayCreate } from "./open-lists.ts";
 
 interface Queued {
   readonly call: number;
@@ -46,12 +49,12 @@ export class PermissionOrder {
 
 function modeOf({ handles }: Cell, op: Change): LockMode | undefined {
   if (op.type === "open") {
-    if (affectsLists(op.path)) return op.create === "never" ? "shared" : "exclusive";
+    if (affectsLists(op.path)) return mayCreate(op) ? "exclusive" : "shared";
     return op.acl === undefined ? undefined : "shared";
   }
   if (op.type !== "set" && op.type !== "setAcl" && op.type !== "delete") return undefined;
   const path = handles.get(op.session, op.handle)?.path;
-  // An unknown handle may be that of a list whose `open` is pending, so the change waits for all such calls.
+  // If the cell does not know the handle yet, its `open` may still be in the log, and its file may be a list.
   if (path === undefined || affectsLists(path)) return "exclusive";
   return op.type === "setAcl" ? "shared" : undefined;
 }

@@ -574,7 +574,8 @@ export class Chubby {
     } finally {
       limit?.signal.removeEventListener("abort", leave);
     }
-    // The handle is of no use without the answer to its `open`, so start again. The file exists by now.
+    // An earlier try has opened the handle, but its answer was lost. So start again with a new handle. That try has
+    // created the file, so the next one must not insist on creating it.
     return this.openForLock(path, mode, open.create === "must" ? { ...open, create: "may" } : open, limit);
   }
 

@@ -17,7 +17,10 @@ export class HeldLock {
   private readonly giveUp: () => Promise<void>;
   private readonly timeoutMs: number;
   private hasEnded = false;
-  /** It is created when somebody reads {@link signal}, because aborting one is the most expensive part of a release. */
+  /**
+   * The controller of {@link signal}. It is created only when somebody reads that, because aborting a signal is the
+   * most expensive part of a release.
+   */
   private controller: AbortController | undefined;
   /** The release is sent only once, because another might free the lock after this client has acquired it again. */
   private released: Promise<void> | undefined;

@@ -96,8 +96,8 @@ export class OpenFile {
    */
   releaseLock: () => Promise<void> = () => this.giveUp();
   /**
-   * The master's answer, if the request that opened this handle has also asked for the lock. That was the handle's
-   * first change, which the first {@link acquireWithin} continues.
+   * The master's answer to `openAndAcquire`, if that call has opened this handle. The first {@link acquireWithin} uses
+   * it, because the lock has already been requested, and may even be held.
    * @internal
    */
   requested: Requested | undefined;

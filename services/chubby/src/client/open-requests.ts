@@ -85,8 +85,8 @@ export class LockRequest {
   }
 
   /**
-   * Undoes what the tries of a failed request have done, and keeps those that are still on their way from taking the
-   * lock (locks-K7). It goes on for as long as the session lives, and never rejects.
+   * Cleans up after a failed request (locks-K7). It first makes the cell refuse any try that is still on its way, and
+   * then closes the handle, in case a try has opened it. It retries while the session lives, and never rejects.
    */
   async withdraw(): Promise<void> {
     const { calls, session, handle } = this;
@@ -101,7 +101,7 @@ export class LockRequest {
       if (hasReason(refusal, "unreachable")) continue;
       const failure = await calls.call("close", own).catch((error: unknown) => error);
       if (hasReason(failure, "unreachable")) continue;
-      // A node refuses an `open` for the quota before the cell has seen its retry number.
+      // If the cell is full, the node refuses the `open` before the cell has seen its retry number, so try again.
       if (!hasReason(refusal, "quota")) return;
       await pause(FULL_MS, { isBackground: true });
     }

@@ -70,6 +70,15 @@ test("a list in use cannot be opened through the list that guards it", async (t)
   await assert.rejects(admins.write("ann\n*"), OPEN);
 });
 
+test("a list is open if everybody is on the list for either its write or its change permission", async (t) => {
+  const ann = await startAsAnn(t);
+  await ann.open("/acl/everybody", { create: "must", contents: "*", acl: only("everybody") });
+  const team = await ann.open("/acl/team", { create: "must", contents: "ann", acl: only("team"), rights: ["change"] });
+  for (const right of ["write", "change"]) {
+    await assert.rejects(team.setAcl({ ...only("team"), [right]: "everybody" }), OPEN);
+  }
+});
+
 test("a list that is named before it exists cannot be left for others to create", async (t) => {
   const ann = await startAsAnn(t);
   await ann.open("/acl/admins", { create: "must", contents: "ann", acl: only("admins") });
