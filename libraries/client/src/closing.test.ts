@@ -276,3 +276,23 @@ test("a nested call waits on after close, but only until its work has to stop", 
     assert.equal(signal.aborted, true);
   });
 });
+
+test("locks are admitted at close until the last of the earlier handles is closed", async () => {
+  const q = connect("memory://closing-two-handles");
+  const [first, second] = [await q.acquire("first"), await q.acquire("second")];
+  const closing = q.close();
+  await first.close();
+  assert.equal(await q.lock("ledger", () => "booked"), "booked");
+  await second.close();
+  await closing;
+});
+
+test("a function under a leader's lock keeps its waiting calls at close", async () => {
+  const q = connect("memory://closing-leader-lock");
+  const book = (): Promise<string> => {
+    const booked = q.lock("ledger", () => "booked");
+    void q.close();
+    return booked;
+  };
+  assert.equal(await q.lead("mailer", () => q.lock("account", book)), "booked");
+});

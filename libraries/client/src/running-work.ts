@@ -3,8 +3,8 @@
  * finish. Any other call would begin work that has too little time left, so it is refused. The async context tells the
  * two apart.
  *
- * No context shows which code works under a handle. So all calls are admitted while a handle from before the shutdown
- * is open.
+ * A handle from `acquire` can be passed anywhere, so the async context cannot tell which code works under it. Therefore
+ * all calls are admitted as long as any handle is open that was granted before `close`.
  */
 
 import { AsyncLocalStorage } from "node:async_hooks";
@@ -13,7 +13,10 @@ import { AsyncLocalStorage } from "node:async_hooks";
 interface Task {
   readonly owner: RunningWork;
   isRunning: boolean;
-  /** Whether `close` tells the work to stop at once, as it does for a leader. Only its later calls are then needed. */
+  /**
+   * Whether `close` tells the work to stop at once, as it does for a leader. The calls that such work has waiting are
+   * then rejected. Those that it makes afterwards are admitted, because it may need a lock to clean up.
+   */
   readonly stepsDown?: boolean;
 }
 
@@ -35,7 +38,7 @@ export class RunningWork {
   private readonly stopping: AbortSignal;
   /** The calls that running work has made, each with the tasks that it is nested in. */
   private readonly nested = new Map<AbortController, readonly Task[]>();
-  /** Stands for the work under all handles that were granted before `close`, and counts the open ones. */
+  /** One task for all handles that were granted before `close`. It is running while `count` of them are open. */
   private readonly handles = { owner: this, isRunning: false, count: 0 };
 
   /**
@@ -64,6 +67,7 @@ export class RunningWork {
     return { signal: call.signal, run, end: () => void this.nested.delete(call) };
   }
 
+  /** Counts a handle as open until `work` has ended, which happens when the handle is closed. */
   private async hold<T>(work: () => T | Promise<T>): Promise<T> {
     const { handles } = this;
     handles.count++;

@@ -1,4 +1,7 @@
-/** Recognises a document that has only what an editor writes by itself when it opens an empty page. */
+/**
+ * Recognises blank documents. An editor such as Tiptap writes an empty paragraph as soon as it opens an empty page, so
+ * a document can have a Yjs update although nobody has typed anything.
+ */
 
 import { DocumentError } from "@quorate/crdt/document";
 

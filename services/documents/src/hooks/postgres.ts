@@ -97,7 +97,8 @@ export function postgresHooks(
     const found = rows[0] as SelectedRow | undefined;
     if (found === undefined) return undefined;
     const row = { xmin: found.xmin, data: found.data ? Buffer.from(found.data, "base64") : null };
-    // An update of two bytes is empty.
+    // A row was never imported if only its other columns have content. `data` is then missing, is the empty update of
+    // two bytes, or has just the empty paragraph that an editor writes when it opens a page.
     let needsImport = found.hasOthers === true && found.length <= 2;
     if (found.hasOthers === true && !needsImport && row.data !== null && isBlankUpdate(row.data)) {
       const [other] = (await database.query(selectOthers, [document, row.xmin])).rows as (OtherColumns | undefined)[];
