@@ -30,7 +30,7 @@ const COMMAND = "apps/cli/src/quorate.ts";
  * points that share a module.
  */
 const CLIENT_CHUNKS = [
-  { name: "client", test: /\bclient[\\/]src[\\/]quorate\.ts$/, priority: 1 },
+  { name: "client", test: /\bclient[\\/]src[\\/]connect\.ts$/, priority: 1 },
   { name: "etcd-client", test: /\bclient[\\/]src[\\/]etcd[\\/]etcd\.ts$/ },
 ];
 const HOST_GLOBALS = "tools/build/host-globals.mjs";
