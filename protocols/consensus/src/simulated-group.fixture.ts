@@ -37,6 +37,8 @@ interface GroupOptions {
   /** The range of the links' delays. Default: 1 to 5 ms. */
   readonly latencyMs?: readonly [number, number];
   readonly log?: LogSettings;
+  /** Whether members are told when a peer has crashed, as a broken connection would tell them. */
+  readonly hints?: boolean;
   /** Creates a member's state machine at each start. */
   readonly createJournal?: () => Journal;
   /** Set for a group that continues from older data. */
@@ -86,6 +88,7 @@ export class SimulatedGroup {
         return member;
       },
       latencyMs,
+      hints: options.hints === true,
       lossPermille: seed === 0 ? 0 : 10,
       syncMs: [1, seed === 0 ? 2 : 40],
       tornWrites: seed % 3 === 1,

@@ -113,6 +113,7 @@ const replicaMessage: fc.Arbitrary<ReplicaMessage<RaftVocabulary>> = fc.oneof(
   tagged("readAt", { incarnation: number, round: number, index: number }),
   tagged("synced", { view: name, index: number }),
   tagged("syncWanted", { by: name }),
+  tagged("busy", {}),
   tagged("vouchRequest", { view: name, incarnation: number, round: number }),
   tagged("vouch", { view: name, incarnation: number, round: number, index: number, commit: number }),
   tagged("piece", { ...transfer, index: number, requestSentAt: number, offset: number, data, end }),

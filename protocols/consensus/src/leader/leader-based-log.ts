@@ -22,6 +22,7 @@ import { applyChanges, type ChangeProblem, withPromoted, traitsOf } from "../mem
 import { isQuorum, reachedByQuorum, votes } from "../membership/quorum.ts";
 import type { CommitState } from "./commit-watch.ts";
 import type { LeaderContext, StepDownReason } from "./context.ts";
+import { BusyMembers } from "./busy-members.ts";
 import { ElectionBackoff } from "./election-backoff.ts";
 import type { Leadership } from "./leadership.ts";
 import { bestSuccessor, hasLowerPriority } from "./priority.ts";
@@ -95,6 +96,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   private mayPromote: readonly NodeId[] | undefined;
 
   private readonly backoff: ElectionBackoff = new ElectionBackoff();
+  protected readonly busy: BusyMembers = new BusyMembers();
 
   /**
    * How long this node waits for the others before it gives up on a leader or an election. It is `electionMs`, unless
@@ -182,7 +184,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     const { timeoutMs } = this;
     // A slow node, or one with a lower priority, waits longer so that others campaign first.
     const defers = this.isSlow(ctx) || hasLowerPriority(this.configuration, ctx.self);
-    ctx.setTimer("election", defers ? 2 * timeoutMs : timeoutMs, timeoutMs);
+    ctx.setTimer("election", (defers ? 2 * timeoutMs : timeoutMs) + this.busy.leftMs(this.leader, ctx.now), timeoutMs);
   }
 
   /**
@@ -213,6 +215,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
 
   /** The driver reports that a peer is down. If it was the leader, this node campaigns soon. */
   onUnreachable(ctx: LeaderContext, peer: NodeId): void {
+    this.busy.remove(peer);
     // With lease reads, ignore the report that the leader is down. It may only have lost this connection, and its lease
     // would then still be valid (raft-R5, raft-R33).
     if (peer !== this.leader || this.config.leaseReads) return;
@@ -239,8 +242,11 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   protected onQuorumTimeout(ctx: LeaderContext): void {
     const { leadership } = this;
     if (leadership === undefined) return;
-    const isActive = (node: NodeId) => node === ctx.self || leadership.progress.get(node)?.active === true;
-    if (!this.isQuorum(isActive)) return this.stepDown(ctx);
+    const isBusy = (node: NodeId) => this.busy.leftMs(node, ctx.now) > 0;
+    const isActive = (node: NodeId) =>
+      node === ctx.self || leadership.progress.get(node)?.active === true || isBusy(node);
+    // A busy leader has sent no heartbeats that the others could have answered.
+    if (!this.isQuorum(isActive) && !isBusy(ctx.self)) return this.stepDown(ctx);
     if (this.watchCommits(ctx, leadership) && this.hasHealthyQuorum(leadership)) {
       this.suspectUntil = ctx.now + SUSPECT_MS;
       return this.stepDownStalled(ctx);
@@ -507,6 +513,9 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
         return this.holdsUpCommit(request.at) ? this.leadership?.commits.onArriving() : undefined;
       case "waiting":
         return this.progress.get(request.at)?.waitUntil(ctx.now + this.config.heartbeatMs);
+      case "busy":
+        this.busy.add(request.at, ctx.now);
+        return this.role === "follower" && request.at === this.leader ? this.resetElectionTimer(ctx) : undefined;
       case "counted":
         return this.commitTo(ctx, request.index);
       case "committed":

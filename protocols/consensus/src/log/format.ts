@@ -117,6 +117,7 @@ function requestText(r: LogRequest, data: DataText): string {
       return `${r.type} up to ${r.index}`;
     case "arriving":
     case "waiting":
+    case "busy":
       return `${r.type} at ${r.at}`;
     case "health":
       return r.slow ? "health slow" : "health";

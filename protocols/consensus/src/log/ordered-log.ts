@@ -61,6 +61,8 @@ export type LogRequest =
    * holds no messages back from that member (log-L11). Not answered.
    */
   | { readonly type: "waiting"; readonly at: NodeId }
+  /** A hint: the member `at`, which may be this one, has begun long work and sends nothing meanwhile (log-L14). */
+  | { readonly type: "busy"; readonly at: NodeId }
   /**
    * The caller has found out that the entries up to `index` are committed (log-D16). `index` is at most the log's
    * `heldIndex`. Not answered.

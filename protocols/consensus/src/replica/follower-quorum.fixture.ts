@@ -19,7 +19,7 @@ type Vocabulary = ReplicaVocabulary<VirtualLogVocabulary, number>;
 export type Member = NodeReplica<VirtualLogVocabulary, number>;
 export const Member: typeof NodeReplica<VirtualLogVocabulary, number> = NodeReplica;
 
-const NEW_MESSAGES: ReadonlySet<string> = new Set(["synced", "syncWanted", "vouchRequest", "vouch"]);
+const NEW_MESSAGES: ReadonlySet<string> = new Set(["synced", "syncWanted", "vouchRequest", "vouch", "busy"]);
 const LEARNER = "learner";
 const PHASES = 25;
 const FAULTS = [

@@ -77,6 +77,8 @@ function messageText<L extends LogVocabulary, P extends OrderedLog<L>>(
       return `synced up to ${m.index} in view ${m.view}`;
     case "syncWanted":
       return `syncWanted by ${m.by}`;
+    case "busy":
+      return "busy";
     case "vouchRequest":
       return `vouchRequest round ${m.round} in view ${m.view}`;
     case "vouch":

@@ -44,6 +44,8 @@ export type ReplicaRequest =
   | { readonly type: "readinessCheck"; readonly members: readonly NodeId[]; readonly needed: number }
   /** Says that the next commands answer the member `at`, which has asked for them outside the replica. */
   | { readonly type: "waiting"; readonly at: NodeId }
+  /** Makes a `NodeReplica` tell the others that its thread has begun long work (log-L14). */
+  | { readonly type: "busy" }
   | LeaderRequest
   | Extract<LogRequest, { type: "health" | "arriving" }>;
 
@@ -156,7 +158,7 @@ export interface Report extends Quotas {
   /** Whether the sender leads but cannot commit. Its followers then fail their health checks, too. */
   readonly isStalled: boolean;
   readonly digests: readonly Digest[];
-  /** Set if the sender's release knows the messages with which a follower counts a quorum (replica-S36). */
+  /** Set if the sender's release knows `busy`, and the messages with which a follower counts a quorum (replica-S36). */
   readonly countsQuorums?: boolean;
 }
 
@@ -318,6 +320,8 @@ export type ReplicaPeerMessage =
   | { readonly type: "syncWanted"; readonly by: NodeId }
   | VouchRequest
   | Vouch
+  /** The sender has begun long work, and sends nothing meanwhile (log-L14). */
+  | { readonly type: "busy" }
   | Report
   | ReadinessCheck
   | ReadinessReply

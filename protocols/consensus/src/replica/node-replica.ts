@@ -226,6 +226,7 @@ export class NodeReplica<L extends LogVocabulary, R> extends Replica<L, R> {
     if (message.type === "log") return super.onMessage(ctx, from, message);
     if (message.type === "synced" || message.type === "vouch") return this.count(ctx, from, message);
     if (message.type === "syncWanted") return this.quorum.reportTo(message.by);
+    if (message.type === "busy") return this.tellLog(ctx, { type: "busy", at: from });
     if (message.type === "vouchRequest") return this.onVouchRequest(ctx, from, message);
     if (message.type === "readAt" && message.incarnation === this.incarnation)
       this.quorum.onReadAt(this.log, message.round);
@@ -297,6 +298,13 @@ export class NodeReplica<L extends LogVocabulary, R> extends Replica<L, R> {
     if (type === "health") {
       this.isSlow = request.slow;
       this.reportHealth(ctx);
+      return ctx.replyEagerly(id, { type: "noted" });
+    }
+    if (type === "busy") {
+      this.tellLog(ctx, { type, at: ctx.self });
+      // Send without waiting for the disk, because this thread is about to stop listening to it.
+      for (const to of members(this.log.configuration))
+        if (this.reports.countsQuorums(to)) ctx.sendEagerly(to, { type });
       return ctx.replyEagerly(id, { type: "noted" });
     }
     const isFromClient = type === "execute" || type === "open" || type === "read";

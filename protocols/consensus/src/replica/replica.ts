@@ -249,6 +249,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
       case "syncWanted":
       case "vouchRequest":
       case "vouch":
+      case "busy":
         return;
       case "readIndex": {
         const { incarnation, round } = message;
@@ -308,6 +309,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
       }
       case "refresh":
       case "readinessCheck":
+      case "busy":
         return this.reject(ctx, id, "unsupported");
       case "health":
       case "arriving":

@@ -41,7 +41,7 @@ export class Reports {
     return this.received.get(member)?.report.isStalled === true;
   }
 
-  /** Whether a member has recently reported that it knows the messages of a `FollowerQuorum`. */
+  /** Whether a member has recently reported that it knows `busy` and the messages of a `FollowerQuorum`. */
   countsQuorums(member: NodeId): boolean {
     return this.received.get(member)?.report.countsQuorums === true;
   }

@@ -24,6 +24,7 @@ export function urgentForm<L extends LogVocabulary>(
     case "readAt":
     case "vouchRequest":
     case "vouch":
+    case "busy":
     case "pieceRequest":
     case "transferEnded":
     case "sendSnapshot":

@@ -135,6 +135,7 @@ export function replicaMessageCodec<L extends LogVocabulary>(message: Codec<L["M
     syncWanted: [26, { by: text }],
     vouchRequest: [27, request],
     vouch: [28, { ...request, index: uint, commit: uint }],
+    busy: [29, {}],
     valueRequest: [30, { id: text, ref: uint, offset: uint }],
     valuePart: [
       31,

@@ -55,6 +55,7 @@ const REPORTS: ReadonlySet<LogRequest["type"]> = new Set([
   "health",
   "arriving",
   "waiting",
+  "busy",
   "committed",
   "counted",
 ]);

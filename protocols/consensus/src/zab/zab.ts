@@ -322,7 +322,7 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
    * comparing the votes decides who leads next.
    */
   protected override resetElectionTimer(ctx: Ctx): void {
-    ctx.setTimer("election", this.timeoutMs, this.config.heartbeatMs);
+    ctx.setTimer("election", this.timeoutMs + this.busy.leftMs(this.leader, ctx.now), this.config.heartbeatMs);
   }
 
   private onLeaderContact(ctx: Ctx): void {

@@ -452,6 +452,11 @@ export class Group<Result> {
     this.driver.request({ type: "waiting", at: diskIdIn(this.disks, peer) }, () => {});
   }
 
+  /** Tells the other members that this thread has begun long work, so that its silence causes no election. */
+  reportBusy(): void {
+    this.driver.request({ type: "busy" }, () => {});
+  }
+
   /**
    * Writes a checkpoint now, instead of waiting until the log has grown enough. If a snapshot is being received, the
    * checkpoint waits until the snapshot is installed.
