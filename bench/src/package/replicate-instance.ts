@@ -10,6 +10,7 @@ export type Command =
   | { readonly type: "count" }
   | { readonly type: "queue"; readonly length: number }
   | { readonly type: "rotate" }
+  | { readonly type: "scan" }
   | { readonly type: "fill"; readonly part: number; readonly records: number }
   | { readonly type: "scribble"; readonly bytes: number };
 
@@ -18,6 +19,8 @@ export type Order =
   | { readonly type: "repeat"; readonly command: Command; readonly callers: number; readonly ms: number }
   /** Executes the command, and retries until it succeeds. */
   | { readonly type: "execute"; readonly command: Command }
+  /** The reply is the time, in ms, of a search through the queue on the leader, or through a plain copy of it. */
+  | { readonly type: "scan"; readonly isPlain: boolean }
   /** The reply is 1 if this instance is the leader of the state machine's group. */
   | { readonly type: "leads" }
   /** The reply is the time, in ms, since this instance called `migrate`. */
@@ -30,7 +33,7 @@ export type Order =
 
 interface State {
   count: number;
-  queue: object[];
+  queue: { readonly name: string }[];
   byKey: Record<string, object>;
   list: object[];
   scribble: string;
@@ -39,7 +42,7 @@ interface State {
 /** The part of `quorate/node` that this program uses. */
 interface Library {
   readonly Node: new (options: object) => {
-    replicate(name: string, machine: object): { execute(command: Command): Promise<unknown> };
+    replicate(name: string, machine: object): { execute(command: Command): Promise<unknown>; read(): Promise<State> };
     start(): Promise<void>;
     close(): Promise<void>;
     address(port: string): string;
@@ -54,8 +57,18 @@ const recordOf = (id: number) => ({
   note: "pays by invoice",
 });
 
+let scanMs = NaN;
+let plainQueue: State["queue"] | undefined;
+
+function scan(queue: State["queue"]): void {
+  const beganMs = performance.now();
+  if (queue.findIndex((record) => record.name === "nobody") >= 0) throw new Error("the search must fail");
+  scanMs = performance.now() - beganMs;
+}
+
 function apply(state: State, command: Command): void {
   if (command.type === "count") state.count++;
+  else if (command.type === "scan") scan(state.queue);
   else if (command.type === "rotate") {
     state.queue.push(recordOf(1));
     state.queue.shift();
@@ -108,6 +121,11 @@ const succeeds = (command: Command): Promise<boolean> =>
 
 async function obey(order: Order): Promise<number> {
   await started;
+  if (order.type === "scan") {
+    if (order.isPlain) scan((plainQueue ??= (await machine.read()).queue));
+    else await machine.execute({ type: "scan" });
+    return scanMs;
+  }
   if (order.type === "pause") {
     const ms = longest[order.by];
     longest[order.by] = 0;

@@ -4,12 +4,13 @@
  * - `callers`: the throughput of three callers on three instances and on a follower, beside their throughput on the
  *   leader.
  * - `queue`: the time for `push` and `shift` on 10,000 items, beside the time on 10 items.
+ * - `scan`: the time for `findIndex` over 100,000 objects, beside the time on a plain array.
  * - `pause`: the longest time for which any instance's event loop is blocked, while two instances write checkpoints and
  *   the third restarts and receives a snapshot. The state is 100 MB in a million records (`QUORATE_BENCH_MB` sets
  *   another size), beside a state of 5 MB.
  * - `migration`: the time for which commands wait while a restarted instance migrates such a state.
  *
- *     npm run bench -w bench -- replicate [--only callers|queue|pause|migration] [--quick] [--beside CHECKOUT]
+ *     npm run bench -w bench -- replicate [--only callers|queue|scan|pause|migration] [--quick] [--beside CHECKOUT]
  */
 
 import { type ChildProcess, fork } from "node:child_process";
@@ -122,6 +123,16 @@ async function measureQueue(instances: Instances, samples: Samples): Promise<voi
   }
 }
 
+async function measureScan(instances: Instances, samples: Samples): Promise<void> {
+  const [leader = ""] = await instances.byRole();
+  await instances.ask(leader, { type: "execute", command: { type: "queue", length: 100_000 } });
+  const what = "`findIndex` over 100,000 objects, instead of a plain array";
+  for (let round = 0; round < 5 * ROUNDS; round++) {
+    samples.add(OURS, what, await instances.ask(leader, { type: "scan", isPlain: false }), "ms");
+    samples.add(BASELINE, what, await instances.ask(leader, { type: "scan", isPlain: true }), "ms");
+  }
+}
+
 async function fill(instances: Instances, leader: string, megabytes: number): Promise<void> {
   for (let part = 0; part < megabytes * 10; part++) {
     await instances.ask(leader, { type: "execute", command: { type: "fill", part, records: 1000 } });
@@ -171,6 +182,7 @@ for (const [name, checkout] of CHECKOUTS) {
   const samples = new Samples();
   if (isWanted("callers")) await withInstances(checkout, (instances) => measureCallers(instances, samples));
   if (isWanted("queue")) await withInstances(checkout, (instances) => measureQueue(instances, samples));
+  if (isWanted("scan")) await withInstances(checkout, (instances) => measureScan(instances, samples));
   for (const [part, measure] of Object.entries({ pause: measurePause, migration: measureMigration })) {
     for (let round = 0; isWanted(part) && round < ROUNDS; round++) {
       await withInstances(checkout, (instances) => measure(instances, samples, OURS, LARGE_MB));

@@ -4,6 +4,7 @@
 const MAX_DEPTH = 500;
 const ORDINARY = { writable: true, enumerable: true, configurable: true } as const;
 
+type Shortcut = (value: object) => unknown;
 type JsonClass = Function & { readonly prototype: { toJSON(): Json } };
 
 /**
@@ -11,19 +12,22 @@ type JsonClass = Function & { readonly prototype: { toJSON(): Json } };
  * @param path - Where the value is located. Error messages begin with this path.
  * @param accepted - A class whose instances are replaced by their JSON form, because that serves the caller just as
  *   well.
+ * @param shortcut - Returns the copy of an object or array if it has a faster way to make one, and otherwise undefined.
  * @throws TypeError if JSON would change the value.
  */
-export function jsonCopy<T>(value: T, path: readonly string[], accepted?: JsonClass): T {
+export function jsonCopy<T>(value: T, path: readonly string[], accepted?: JsonClass, shortcut?: Shortcut): T {
   // The cast is safe because the copy has the same structure as the value, except where the caller has accepted a
   // change.
-  return value === undefined ? value : (copyAt(value, [...path], accepted) as T);
+  return value === undefined ? value : (copyAt(value, [...path], accepted, shortcut) as T);
 }
 
-function copyAt(value: unknown, path: (string | number)[], accepted?: JsonClass): unknown {
+function copyAt(value: unknown, path: (string | number)[], accepted?: JsonClass, shortcut?: Shortcut): unknown {
   if (path.length > MAX_DEPTH) throw new TypeError(`${path[0]} has a cycle, or more than ${MAX_DEPTH} levels`);
   if (value === null || typeof value === "string" || typeof value === "boolean") return value;
   if (Number.isFinite(value)) return value;
-  if (Array.isArray(value)) return Array.from(value, (item, index) => childAt(item, index, path, accepted));
+  const copied = typeof value === "object" ? shortcut?.(value) : undefined;
+  if (copied !== undefined) return copied;
+  if (Array.isArray(value)) return Array.from(value, (item, index) => childAt(item, index, path, accepted, shortcut));
   if (!isPlain(value)) {
     if (accepted !== undefined && value instanceof accepted) return accepted.prototype.toJSON.call(value);
     const what = value === undefined || typeof value === "number" ? value : `a ${value.constructor.name}`;
@@ -34,7 +38,7 @@ function copyAt(value: unknown, path: (string | number)[], accepted?: JsonClass)
   for (const key of Object.keys(value)) {
     const item = value[key];
     if (item === undefined) continue;
-    const child = childAt(item, key, path, accepted);
+    const child = childAt(item, key, path, accepted, shortcut);
     // Assigning to `__proto__` would replace the copy's prototype, so define the property explicitly.
     if (key === "__proto__") Object.defineProperty(copy, key, { ...ORDINARY, value: child });
     else copy[key] = child;
@@ -42,9 +46,15 @@ function copyAt(value: unknown, path: (string | number)[], accepted?: JsonClass)
   return copy;
 }
 
-function childAt(item: unknown, key: string | number, path: (string | number)[], accepted?: JsonClass): unknown {
+function childAt(
+  item: unknown,
+  key: string | number,
+  path: (string | number)[],
+  accepted?: JsonClass,
+  shortcut?: Shortcut,
+): unknown {
   path.push(key);
-  const copy = copyAt(item, path, accepted);
+  const copy = copyAt(item, path, accepted, shortcut);
   path.pop();
   return copy;
 }

@@ -9,6 +9,7 @@
 
 import type { CommandCodec, Machine } from "../open/machine.ts";
 import { applyEdits, type Edit } from "./json/edits.ts";
+import { parseJson, watched } from "./json/long-work.ts";
 import { JsonSink, JsonSource } from "./json/snapshot.ts";
 import { fromJson, toJson } from "./json/stored.ts";
 
@@ -130,8 +131,8 @@ export class EditMachine implements Machine<string, boolean> {
 
   apply(json: string): boolean {
     // The cast is safe because only a `Runner` and its `Migrator` submit entries.
-    const entry = checkFormat(JSON.parse(json)) as Proposal | MigrationEntry;
-    return "step" in entry ? this.applyStep(entry) : this.applyProposal(entry);
+    const entry = checkFormat(parseJson(json)) as Proposal | MigrationEntry;
+    return watched(() => ("step" in entry ? this.applyStep(entry) : this.applyProposal(entry)));
   }
 
   private applyProposal(proposal: Proposal): boolean {
@@ -159,7 +160,7 @@ export class EditMachine implements Machine<string, boolean> {
     else if (step.type === "abort") this.head = { id, root, receipts };
     else if (step.isLast) {
       const json = migration.pieces.join("") + step.text;
-      const state = json === "" ? root.state : fromJson(JSON.parse(json));
+      const state = json === "" ? root.state : fromJson(parseJson(json));
       this.head = { id, root: { version: migration.version, state }, receipts };
     } else this.head = { id, root, receipts, migration: { ...migration, pieces: [...migration.pieces, step.text] } };
     this.onEvent({ type: this.head.root === root ? "migrating" : "replaced" });
@@ -218,7 +219,7 @@ function* piecesOf(source: JsonSource): Generator<Uint8Array> {
 export function advance(
   head: Head,
   { id, request, answers, from, edits }: Proposal,
-  root: Root = edits.reduce(applyEdits, head.root),
+  root: Root = watched(() => edits.reduce(applyEdits, head.root)),
 ): Head {
   return { id, root, receipts: new Map(head.receipts).set(from, { id, request, answers }) };
 }

@@ -1,11 +1,12 @@
 /** The state machine that an application passes to `replicate`, and helpers that run its functions. */
 
 import { QuorateError } from "@quorate/calls";
-import { checkOptionNames, checkWholeNumber, jsonCopy, messageOf } from "@quorate/kernel";
+import { checkOptionNames, checkWholeNumber, messageOf } from "@quorate/kernel";
 
 import { types } from "node:util";
 
-import { createDraft } from "./json/draft.ts";
+import { createDraft, plainCopy } from "./json/draft.ts";
+import { watched } from "./json/long-work.ts";
 import { toJson } from "./json/stored.ts";
 import type { Root } from "./edit-machine.ts";
 
@@ -108,7 +109,7 @@ export function readState(
   failure?: string,
 ): unknown {
   // Without `select`, copy the state directly. Copying it through a change-recording proxy is slower.
-  if (select === undefined && root.version === machine.version) return toJson(root.state);
+  if (select === undefined && root.version === machine.version) return watched(() => toJson(root.state));
   let state: unknown;
   try {
     // The cast is safe because the proxy has the same properties as `root`.
@@ -116,7 +117,7 @@ export function readState(
   } catch (cause) {
     throw new QuorateError("refused", messageOf(cause), "never", { cause });
   }
-  return resultCopy(select === undefined ? state : select(state));
+  return watched(() => resultCopy(select === undefined ? state : select(state)));
 }
 
 /**
@@ -124,9 +125,9 @@ export function readState(
  * @throws TypeError if it is not JSON.
  */
 export function resultCopy<T>(result: T, name: string = "result"): T {
-  // `jsonCopy` refuses a promise below. Handle its rejection here, so that it cannot crash the process.
+  // `plainCopy` refuses a promise below. Handle its rejection here, so that it cannot crash the process.
   if (types.isPromise(result)) result.catch(() => {});
-  return jsonCopy(result, [name]);
+  return plainCopy(result, [name]);
 }
 
 function stateCopy<State>(state: State, name: string): State {

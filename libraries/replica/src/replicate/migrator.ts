@@ -15,6 +15,7 @@ import { detached, pause } from "@quorate/calls";
 import { messageOf } from "@quorate/kernel";
 
 import { entryOf, type Head, type MigrationStep } from "./edit-machine.ts";
+import { watched } from "./json/long-work.ts";
 import { type CheckedMachine, isOutdated, migratedJson } from "./machine.ts";
 
 /**
@@ -117,7 +118,7 @@ export class Migrator {
     const { root } = log.head();
     let json: string;
     try {
-      json = detached(() => migratedJson(root, machine));
+      json = detached(() => watched(() => migratedJson(root, machine)));
     } catch (error) {
       this.failure = `the migration from version ${root.version} to ${machine.version} has failed, and has changed nothing: ${messageOf(error)}`;
       log.logError(this.failure);

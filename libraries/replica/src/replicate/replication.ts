@@ -20,6 +20,7 @@ import { Caller, STOPPED } from "./caller.ts";
 import type { ChangeListeners } from "./change-events.ts";
 import type { Message, Request, Send } from "./forwarding.ts";
 import { EditMachine } from "./edit-machine.ts";
+import { onLongWork } from "./json/long-work.ts";
 import { type CheckedMachine, isOutdated, readState } from "./machine.ts";
 import type { ProposalLog } from "./migrator.ts";
 import { Runner } from "./runner.ts";
@@ -53,6 +54,7 @@ export class Replication {
   private readonly runner: Runner;
   private readonly applier: Applier<EditMachine>;
   private readonly replica: RunningReplica<EditMachine>;
+  private readonly stopReporting: () => void;
   /** The request that this instance has last sent to the leader. */
   private forwarded: Request | undefined;
   /** The reads that wait for the state to be migrated. Each is called with an error if the node stops first. */
@@ -75,6 +77,7 @@ export class Replication {
     const applier = new Applier(this.state, () => fileSpool(dataDir));
     const group = node.replicate({ id, name, machine: applier, replica: APPLIER_SETTINGS });
     this.applier = applier;
+    this.stopReporting = onLongWork(() => group.reportBusy());
     // The replica has no host of its own to stop, because the node belongs to `Node`.
     this.replica = new RunningReplica({ name: self, group, applier, timeoutMs, logger, stop: async () => {}, onFatal });
     const log: ProposalLog = {
@@ -127,6 +130,7 @@ export class Replication {
 
   /** Fails the calls that are still waiting, and stops applying commands. */
   close(): Promise<void> {
+    this.stopReporting();
     this.caller.close();
     this.runner.migrator.close();
     for (const wake of this.waitingReads) wake(new QuorateError("closed", STOPPED));

@@ -14,6 +14,7 @@ import { detached } from "@quorate/calls";
 
 import { createDraft } from "./json/draft.ts";
 import { applyEdits, type Edit } from "./json/edits.ts";
+import { watched } from "./json/long-work.ts";
 import type { Request } from "./forwarding.ts";
 import {
   advance,
@@ -96,7 +97,7 @@ export class Runner {
     if ((head.receipts.get(request.from)?.id ?? "") !== request.after) return;
     const [first = request.from] = this.starved;
     if (first !== request.from || this.migrator.holdsCommands) return void this.held.set(request.from, again);
-    const { proposal, json } = detached(() => this.execute(head, request, isGuest));
+    const { proposal, json } = detached(() => watched(() => this.execute(head, request, isGuest)));
     this.pending.add(proposal);
     const settle = (isRejected: boolean): void => {
       this.pending.delete(proposal);

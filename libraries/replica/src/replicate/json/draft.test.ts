@@ -32,6 +32,16 @@ const STEPS: readonly ((state: State, n: number, key: string) => unknown)[] = [
   ({ list }, n) => list[n] && (list[n] = { n }),
   ({ list }) => list.length > 0 && list[list.push(list.shift()!) - 1]!.n++,
   (state, n) => (state.list = state.list.filter((each) => each.n !== n)).length,
+  ({ list }, n) => [
+    list.findIndex((each) => each.n === n),
+    list.some((each) => each.n > n),
+    list.every((each) => each.n < n),
+  ],
+  ({ list }, n) => (list.find((each, at, all) => each.n > n && all[at] === each) ?? { n }).n++,
+  ({ list }, n) => list.map((each, at) => (at % 97 === n % 97 ? each.n++ : each)),
+  // oxlint-disable-next-line unicorn/no-array-for-each -- the method is tested
+  ({ list }, n) => list.forEach((each, at) => each.n === n && list.splice(at, 2)),
+  ({ list }, n) => [...list].filter((each) => each.n === n).map((each) => [list.indexOf(each), each.n++]),
   ({ byKey }, n, key) => (byKey[key] ??= []).push(n % 2),
   ({ byKey }, _n, key) => byKey[key]?.shift(),
   ({ byKey }, _n, key) => Reflect.deleteProperty(byKey, key),

@@ -2,64 +2,118 @@
  * A draft is a proxy for a stored value. The application changes it like a plain array or object, and the draft records
  * the edits. Unlike Immer, it copies no arrays or objects, so a command's cost depends on what it reads and writes, and
  * not on the size of the state.
+ *
+ * A scan creates a draft for every element, so a draft that is only read has to be cheap.
  */
 
 import { jsonCopy } from "@quorate/kernel";
 
+import { ARRAY_METHODS, ELEMENTS, type Elements } from "./array-methods.ts";
 import type { Edit, Path } from "./edits.ts";
-import { itemAt, type Sequence } from "./sequence.ts";
+import { step } from "./long-work.ts";
+import { type Leaf, leafAt, type Sequence } from "./sequence.ts";
 import {
   type Container,
   isArray,
   isContainer,
   itemsOf,
+  LargeObject,
   propertiesOf,
   propertyOf,
   type StoredArray,
   type StoredObject,
+  toJson,
 } from "./stored.ts";
 
-export interface Draft {
+/** Reading this key from a proxy returns the draft behind it. */
+const DRAFT = Symbol("draft");
+/** All proxies share these targets, which no trap lets anybody change. */
+const [OBJECT, ARRAY] = [{}, []];
+
+export function createDraft(base: Container, parent?: Draft): Draft {
+  return isArray(base) ? new ArrayDraft(base, parent) : new ObjectDraft(base, parent);
+}
+
+/**
+ * Returns a deep copy of a value that may contain drafts.
+ * @throws TypeError if JSON would change the value.
+ */
+export function plainCopy<T>(value: T, path: readonly string[]): T {
+  return jsonCopy(value, path, undefined, copyIfUnchanged);
+}
+
+/** Copying the stored value is much faster than reading it through proxies. */
+function copyIfUnchanged(value: object): unknown {
+  step();
+  const draft = draftOf(value);
+  return draft === undefined || draft.isChanged ? undefined : toJson(draft.base);
+}
+
+export abstract class Draft implements ProxyHandler<object> {
   /** The stored value, which the draft never modifies. */
-  readonly base: Container;
+  abstract readonly base: Container;
   /** The proxy that the application reads and modifies. */
-  readonly view: object;
+  abstract readonly view: object;
+  /** Whether the application has written to this draft, or to one below it. */
+  abstract isChanged: boolean;
+  protected abstract readonly parent: Draft | undefined;
+
   /**
    * Appends to `all` the edits that the application has made through the proxy, relative to `base`.
    * @throws TypeError if JSON would change an assigned value.
    */
-  edits(path?: Path, all?: Edit[]): Edit[];
+  abstract edits(path?: Path, all?: Edit[]): Edit[];
+
+  abstract set(target: object, key: string | symbol, value: unknown): boolean;
+
+  defineProperty(target: object, key: string | symbol, property: PropertyDescriptor): boolean {
+    return "value" in property && this.set(target, key, property.value);
+  }
+
+  preventExtensions(): boolean {
+    return false;
+  }
+
+  setPrototypeOf(): boolean {
+    return false;
+  }
+
+  protected change(): void {
+    step();
+    if (this.isChanged) return;
+    this.isChanged = true;
+    this.parent?.change();
+  }
 }
 
-/** Reading this key from a proxy returns the draft behind it. */
-const DRAFT = Symbol("draft");
-
-export function createDraft(base: Container): Draft {
-  return isArray(base) ? new ArrayDraft(base) : new ObjectDraft(base);
-}
-
-class ObjectDraft implements Draft, ProxyHandler<object> {
+class ObjectDraft extends Draft {
   readonly base: StoredObject;
-  readonly view: object = new Proxy({}, this);
+  readonly view: object = new Proxy(OBJECT, this);
+  isChanged = false;
+  protected readonly parent: Draft | undefined;
   /** The values that were assigned, and the proxies of nested objects and arrays that were read, by key. */
-  private readonly values = new Map<string, unknown>();
+  private values: Map<string, unknown> | undefined;
   /**
    * The keys that were deleted. A key stays in this set even if it is assigned again, because it must then move to the
    * end of the key order, as in a plain object.
    */
-  private readonly deleted = new Set<string>();
+  private deleted: Set<string> | undefined;
+  /** The stored properties of a large object whose keys were listed, because each one is then read too. */
+  private listed: ReadonlyMap<string, unknown> | undefined;
 
-  constructor(base: StoredObject) {
+  constructor(base: StoredObject, parent: Draft | undefined) {
+    super();
     this.base = base;
+    this.parent = parent;
   }
 
   edits(path: Path = [], all: Edit[] = []): Edit[] {
-    for (const key of this.deleted) {
+    for (const key of this.deleted ?? []) {
       if (propertyOf(this.base, key) !== undefined) all.push(["delete", path, key]);
     }
-    for (const [key, value] of this.values) {
+    for (const [key, value] of this.values ?? []) {
       const original = this.original(key);
-      if (isKept(value, original)) draftOf(value)?.edits([...path, key], all);
+      if (isKept(value, original)) addEdits(value, path, key, all);
       else if (value !== undefined) all.push(["set", path, key, copyAt(value, path, key)]);
       else if (original !== undefined) all.push(["delete", path, key]);
     }
@@ -68,26 +122,27 @@ class ObjectDraft implements Draft, ProxyHandler<object> {
 
   get(target: object, key: string | symbol): unknown {
     if (typeof key === "symbol") return key === DRAFT ? this : Reflect.get(target, key);
-    if (this.values.has(key)) return this.values.get(key);
+    if (this.values?.has(key) === true) return this.values.get(key);
     const value = this.original(key);
     if (value === undefined) return key === "__proto__" ? undefined : Reflect.get(target, key);
-    return viewOf(value, this.values, key);
+    if (!isContainer(value)) return value;
+    const { view } = createDraft(value, this);
+    (this.values ??= new Map()).set(key, view);
+    return view;
   }
 
   set(_target: object, key: string | symbol, value: unknown): boolean {
     if (typeof key === "symbol") throw new TypeError("JSON does not preserve a symbol as a key");
-    this.values.set(key, value);
+    this.change();
+    (this.values ??= new Map()).set(key, value);
     return true;
-  }
-
-  defineProperty(target: object, key: string | symbol, property: PropertyDescriptor): boolean {
-    return "value" in property && this.set(target, key, property.value);
   }
 
   deleteProperty(_target: object, key: string | symbol): boolean {
     if (typeof key === "symbol") return true;
-    this.values.delete(key);
-    this.deleted.add(key);
+    this.change();
+    this.values?.delete(key);
+    (this.deleted ??= new Set()).add(key);
     return true;
   }
 
@@ -96,9 +151,13 @@ class ObjectDraft implements Draft, ProxyHandler<object> {
   }
 
   ownKeys(): string[] {
-    const kept = propertiesOf(this.base).filter(([key]) => !this.deleted.has(key));
+    if (this.base instanceof LargeObject) this.listed ??= new Map(propertiesOf(this.base));
     // Pass the keys through a plain object, which puts integer keys first, as the application expects.
-    return Object.keys(Object.fromEntries([...kept, ...this.values]));
+    const keys: Record<string, true> = Object.create(null);
+    for (const key of this.listed?.keys() ?? Object.keys(this.base))
+      if (this.deleted?.has(key) !== true) keys[key] = true;
+    for (const key of this.values?.keys() ?? []) keys[key] = true;
+    return Object.keys(keys);
   }
 
   getOwnPropertyDescriptor(target: object, key: string | symbol): PropertyDescriptor | undefined {
@@ -106,12 +165,14 @@ class ObjectDraft implements Draft, ProxyHandler<object> {
   }
 
   private isOwn(key: string | symbol): boolean {
-    return typeof key === "string" && (this.values.has(key) || this.original(key) !== undefined);
+    return typeof key === "string" && (this.values?.has(key) === true || this.original(key) !== undefined);
   }
 
   /** The stored value of a key, unless the key was deleted. */
   private original(key: string): unknown {
-    return this.deleted.has(key) ? undefined : propertyOf(this.base, key);
+    step();
+    if (this.deleted?.has(key) === true) return undefined;
+    return this.listed === undefined ? propertyOf(this.base, key) : this.listed.get(key);
   }
 }
 
@@ -126,24 +187,33 @@ interface Run {
  * array, or a higher number if it was inserted. The current order is a short list of runs of ids, so `shift` and
  * `splice` need not touch the elements that move.
  */
-class ArrayDraft implements Draft, ProxyHandler<object> {
+class ArrayDraft extends Draft implements Elements {
   readonly base: StoredArray;
-  readonly view: object = new Proxy([], this);
+  readonly view: object = new Proxy(ARRAY, this);
+  isChanged = false;
+  length: number;
+  protected readonly parent: Draft | undefined;
   private readonly items: Sequence<unknown>;
   /**
-   * The values that were inserted or assigned, and the proxies of nested containers that were read, by element id.
+   * The values that were inserted or assigned, and the proxies of nested containers that were read, by element id. This
+   * is a sparse array, because a scan fills that much faster than a map.
    */
-  private readonly values = new Map<number, unknown>();
+  private readonly values: unknown[] = [];
+  /** The ids that are in `values`. */
+  private readonly ids: number[] = [];
+  /** The leaf of the last element that was read, which a scan needs again for the next one. */
+  private leaf: Leaf<unknown> | undefined;
   private runs: Run[];
-  private length: number;
   /**
    * The id for the next inserted element. We leave a gap of one after the original elements' ids, so that a run of
    * consecutive ids never mixes original and inserted elements.
    */
   private nextId: number;
 
-  constructor(base: StoredArray) {
+  constructor(base: StoredArray, parent: Draft | undefined) {
+    super();
     this.base = base;
+    this.parent = parent;
     this.items = itemsOf(base);
     this.length = this.items.length;
     this.runs = [{ firstId: 0, count: this.length }];
@@ -156,11 +226,11 @@ class ArrayDraft implements Draft, ProxyHandler<object> {
    */
   edits(path: Path = [], all: Edit[] = []): Edit[] {
     const { items, values } = this;
-    const touched = [...values.keys()].filter((id) => id < items.length).toSorted((a, b) => b - a);
+    const touched = this.ids.filter((id) => id < items.length).toSorted((a, b) => b - a);
     let [index, nextStored] = [0, 0];
     for (const { firstId, count } of this.runs) {
       if (firstId > items.length) {
-        for (let at = 0; at < count; at++) addSplice(all, path, index + at, 0, [values.get(firstId + at)]);
+        for (let at = 0; at < count; at++) addSplice(all, path, index + at, 0, [values[firstId + at]]);
       } else {
         addSplice(all, path, index, firstId - nextStored, []);
         nextStored = firstId + count;
@@ -169,8 +239,8 @@ class ArrayDraft implements Draft, ProxyHandler<object> {
           // Skip an id that is lower than the next stretch of surviving elements (`firstId`), because its element was
           // removed.
           if (id < firstId) continue;
-          const [at, value] = [index + id - firstId, values.get(id)];
-          if (isKept(value, itemAt(items, id))) draftOf(value)?.edits([...path, at], all);
+          const [at, value] = [index + id - firstId, values[id]];
+          if (isKept(value, this.original(id))) addEdits(value, path, at, all);
           else addSplice(all, path, at, 1, [value]);
         }
       }
@@ -181,24 +251,21 @@ class ArrayDraft implements Draft, ProxyHandler<object> {
   }
 
   get(target: object, key: string | symbol): unknown {
-    if (key === DRAFT) return this;
+    if (key === DRAFT || key === ELEMENTS) return this;
     if (key === "length") return this.length;
-    if (indexOf(key) < this.length) return this.element(indexOf(key));
-    return MOVING_METHODS.get(key) ?? Reflect.get(target, key);
+    const index = indexOf(key);
+    return index < this.length ? this.element(index) : (ARRAY_METHODS.get(key) ?? Reflect.get(target, key));
   }
 
   set(_target: object, key: string | symbol, value: unknown): boolean {
     const index = indexOf(key === "length" ? String(value) : key);
     if (index === Infinity) throw new TypeError(`JSON does not preserve this ${String(key)} of an array`);
+    this.change();
     const length = key === "length" ? index : Math.max(this.length, index + 1);
     if (length < this.length) this.replace(length, this.length - length, 0);
     else if (length > this.length) this.replace(this.length, 0, length - this.length);
-    if (key !== "length") this.values.set(this.idAt(index), value);
+    if (key !== "length") this.keep(this.idAt(index), value);
     return true;
-  }
-
-  defineProperty(target: object, key: string | symbol, property: PropertyDescriptor): boolean {
-    return "value" in property && this.set(target, key, property.value);
   }
 
   /** Deleting an element leaves a hole, which is an error unless the command later fills or removes it. */
@@ -219,12 +286,12 @@ class ArrayDraft implements Draft, ProxyHandler<object> {
     return indexOf(key) < this.length ? propertyWith(this.get(target, key)) : undefined;
   }
 
-  /** Works like `Array.prototype.splice`. */
   splice(from: number, count: number, inserted: readonly unknown[]): unknown[] {
+    this.change();
     const start = clamp(from <= -1 ? this.length + Math.trunc(from) : from, this.length);
     const length = clamp(count, this.length - start);
     const removed = Array.from({ length }, (_, at) => this.element(start + at));
-    for (const [at, value] of inserted.entries()) this.values.set(this.nextId + at, value);
+    for (const [at, value] of inserted.entries()) this.keep(this.nextId + at, value);
     this.replace(start, length, inserted.length);
     return removed;
   }
@@ -249,9 +316,26 @@ class ArrayDraft implements Draft, ProxyHandler<object> {
     }
   }
 
-  private element(index: number): unknown {
+  element(index: number): unknown {
     const id = this.idAt(index);
-    return this.values.has(id) ? this.values.get(id) : viewOf(itemAt(this.items, id), this.values, id);
+    if (id in this.values) return this.values[id];
+    const value = this.original(id);
+    return isContainer(value) ? this.keep(id, createDraft(value, this).view) : value;
+  }
+
+  private keep(id: number, value: unknown): unknown {
+    if (!(id in this.values)) this.ids.push(id);
+    return (this.values[id] = value);
+  }
+
+  /** The stored element with this id. It is undefined for a hole that a longer `length` has added. */
+  private original(id: number): unknown {
+    step();
+    if (id >= this.items.length) return undefined;
+    let { leaf } = this;
+    if (leaf === undefined || id < leaf.start || id >= leaf.start + leaf.items.length)
+      this.leaf = leaf = leafAt(this.items, id);
+    return leaf.items[id - leaf.start];
   }
 
   private idAt(index: number): number {
@@ -259,32 +343,6 @@ class ArrayDraft implements Draft, ProxyHandler<object> {
     while (rest >= this.runs[at]!.count) rest -= this.runs[at++]!.count;
     return this.runs[at]!.firstId + rest;
   }
-}
-
-type Method = (this: unknown[], ...args: unknown[]) => unknown;
-
-/** Replacements for the methods of arrays that would otherwise assign every element that moves. */
-const MOVING_METHODS = new Map<string | symbol, Method>([
-  moving("shift", (draft) => draft.splice(0, 1, [])[0]),
-  moving("unshift", (draft, items) => {
-    draft.splice(0, 0, items);
-    return draft.get([], "length");
-  }),
-  moving("splice", (draft, args) => {
-    const count = args.length === 1 ? Infinity : Number(args[1]);
-    return draft.splice(Number(args[0]), count, args.slice(2));
-  }),
-]);
-
-function moving(
-  name: "shift" | "unshift" | "splice",
-  run: (draft: ArrayDraft, args: readonly unknown[]) => unknown,
-): [string, Method] {
-  const method: Method = function (...args) {
-    const draft = draftOf(this);
-    return draft instanceof ArrayDraft ? run(draft, args) : Reflect.apply([][name], this, args);
-  };
-  return [name, method];
 }
 
 function addRun(runs: Run[], firstId: number, count: number): void {
@@ -317,15 +375,10 @@ function addSplice(
   } else all.push(["splice", path, start, removed, inserted]);
 }
 
-/**
- * Returns a stored primitive as it is, and an object or array as a new proxy. The proxy is saved in `views`, so that
- * later reads get the same one.
- */
-function viewOf<Key>(value: unknown, views: Map<Key, unknown>, key: Key): unknown {
-  if (!isContainer(value)) return value;
-  const { view } = createDraft(value);
-  views.set(key, view);
-  return view;
+/** Appends the edits below a value that has stayed in its place. */
+function addEdits(value: unknown, path: Path, key: string | number, all: Edit[]): void {
+  const draft = draftOf(value);
+  if (draft?.isChanged === true) draft.edits([...path, key], all);
 }
 
 function draftOf(value: unknown): Draft | undefined {
@@ -338,7 +391,7 @@ function isKept(value: unknown, original: unknown): boolean {
 }
 
 function copyAt(value: unknown, path: Path, key: string | number): unknown {
-  return jsonCopy(value, [...path, key].map(String));
+  return plainCopy(value, [...path, key].map(String));
 }
 
 /** Converts a property key to an array index, or returns Infinity if it is not one. */

@@ -1,5 +1,6 @@
 /** The changes that a command makes to a JSON state. The log stores them as JSON. */
 
+import { step } from "./long-work.ts";
 import { itemAt, splice } from "./sequence.ts";
 import {
   arrayOf,
@@ -38,14 +39,15 @@ export function applyEdits<T extends Container>(root: T, edits: readonly Edit[])
  * casts are safe because the path was recorded on this same value.
  */
 function applyBelow(container: unknown, edit: Edit, depth: number): Container {
+  step();
   const [array, object] = [container as StoredArray, container as StoredObject];
-  const step = edit[1][depth];
-  if (typeof step === "string") {
-    return withProperty(object, step, applyBelow(propertyOf(object, step), edit, depth + 1));
+  const key = edit[1][depth];
+  if (typeof key === "string") {
+    return withProperty(object, key, applyBelow(propertyOf(object, key), edit, depth + 1));
   }
-  if (typeof step === "number") {
+  if (typeof key === "number") {
     const items = itemsOf(array);
-    return arrayOf(splice(items, step, 1, [applyBelow(itemAt(items, step), edit, depth + 1)]));
+    return arrayOf(splice(items, key, 1, [applyBelow(itemAt(items, key), edit, depth + 1)]));
   }
   if (edit[0] !== "splice") return withProperty(object, edit[2], fromJson(edit[3]));
   return arrayOf(splice(itemsOf(array), edit[2], edit[3], edit[4].map(fromJson)));

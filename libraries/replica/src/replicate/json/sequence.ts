@@ -30,6 +30,20 @@ export function itemAt<T>(sequence: Sequence<T>, index: number): T | undefined {
   return undefined;
 }
 
+/** A leaf, with the index of its first item in the whole sequence. */
+export interface Leaf<T> {
+  readonly items: readonly T[];
+  readonly start: number;
+}
+
+/** Returns the leaf that has the item at `index`, which must exist. */
+export function leafAt<T>(sequence: Sequence<T>, index: number, start: number = 0): Leaf<T> {
+  if (isLeaf(sequence)) return { items: sequence, start };
+  let [at, offset] = [0, start];
+  while (index >= offset + sequence.children[at]!.length) offset += sequence.children[at++]!.length;
+  return leafAt(sequence.children[at]!, index, offset);
+}
+
 /** Appends the items from `start` up to but not including `end` to `items`, and returns that array. */
 export function slice<T>(sequence: Sequence<T>, start: number = 0, end: number = Infinity, items: T[] = []): T[] {
   if (isLeaf(sequence)) {

@@ -7,6 +7,7 @@
  * a change does not depend on their size. The application never sees the difference.
  */
 
+import { step } from "./long-work.ts";
 import { isLeaf, itemAt, search, type Sequence, slice, splice, WIDTH } from "./sequence.ts";
 
 /** A stored array or object. Its items are JSON primitives or further containers. */
@@ -53,6 +54,7 @@ export function isArray(value: unknown): value is StoredArray {
  * share parts with `json`, which must not change afterwards.
  */
 export function fromJson(json: unknown): unknown {
+  step();
   if (!isContainer(json)) return json;
   const values: readonly unknown[] = Array.isArray(json) ? json : Object.values(json);
   const stored = values.map(fromJson);
@@ -65,9 +67,14 @@ export function fromJson(json: unknown): unknown {
 
 /** A deep copy of a stored value, made of plain arrays and objects. */
 export function toJson(value: unknown): unknown {
+  step();
   if (!isContainer(value)) return value;
   if (isArray(value)) return slice(itemsOf(value)).map(toJson);
-  return Object.fromEntries(propertiesOf(value).map(([key, item]) => [key, toJson(item)]));
+  if (value instanceof LargeObject)
+    return Object.fromEntries(propertiesOf(value).map(([key, item]) => [key, toJson(item)]));
+  const copy = { ...value };
+  for (const key of Object.keys(copy)) copy[key] = toJson(copy[key]);
+  return copy;
 }
 
 export function itemsOf(array: StoredArray): Sequence<unknown> {
