@@ -258,6 +258,11 @@ export class RunningNode {
     return this.node.replicate({ ...options, log: { electionMs, heartbeatMs }, replica });
   }
 
+  /** Writes the messages that would otherwise wait for the end of the event loop's turn. */
+  flush(): void {
+    this.node.turn.flush();
+  }
+
   /**
    * Hosts one of the program's own protocol processes. Call this before `start`.
    * @throws HostError if the process's id is already in use.

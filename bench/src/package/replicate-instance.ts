@@ -42,7 +42,7 @@ interface State {
 /** The part of `quorate/node` that this program uses. */
 interface Library {
   readonly Node: new (options: object) => {
-    replicate(name: string, machine: object): { execute(command: Command): Promise<unknown>; read(): Promise<State> };
+    replicate(name: string, machine: object): { execute(command: Command): Promise<number>; read(): Promise<State> };
     start(): Promise<void>;
     close(): Promise<void>;
     address(port: string): string;
@@ -57,18 +57,18 @@ const recordOf = (id: number) => ({
   note: "pays by invoice",
 });
 
-let scanMs = NaN;
 let plainQueue: State["queue"] | undefined;
 
-function scan(queue: State["queue"]): void {
+/** Returns the milliseconds of a search that finds nothing. */
+function scan(queue: State["queue"]): number {
   const beganMs = performance.now();
   if (queue.findIndex((record) => record.name === "nobody") >= 0) throw new Error("the search must fail");
-  scanMs = performance.now() - beganMs;
+  return performance.now() - beganMs;
 }
 
-function apply(state: State, command: Command): void {
+function apply(state: State, command: Command): number {
+  if (command.type === "scan") return scan(state.queue);
   if (command.type === "count") state.count++;
-  else if (command.type === "scan") scan(state.queue);
   else if (command.type === "rotate") {
     state.queue.push(recordOf(1));
     state.queue.shift();
@@ -81,6 +81,7 @@ function apply(state: State, command: Command): void {
       state.list.push(recordOf(id + 1));
     }
   }
+  return 0;
 }
 
 const [checkout = "", name = "", dataDir = "", cluster = "", version = ""] = process.argv.slice(2);
@@ -122,9 +123,7 @@ const succeeds = (command: Command): Promise<boolean> =>
 async function obey(order: Order): Promise<number> {
   await started;
   if (order.type === "scan") {
-    if (order.isPlain) scan((plainQueue ??= (await machine.read()).queue));
-    else await machine.execute({ type: "scan" });
-    return scanMs;
+    return order.isPlain ? scan((plainQueue ??= (await machine.read()).queue)) : machine.execute({ type: "scan" });
   }
   if (order.type === "pause") {
     const ms = longest[order.by];

@@ -78,6 +78,11 @@ export class Turn {
     }
     // Run the writes now, including those that the `whenDrained` callbacks have just added. If a write adds such a
     // callback, it runs in the next iteration.
+    this.flush();
+  }
+
+  /** Runs the callbacks of {@link atEnd} now. Work that blocks the event loop for long uses this to send a message. */
+  flush(): void {
     const { writes } = this;
     this.writes = [];
     for (const write of writes) write();

@@ -77,7 +77,10 @@ export class Replication {
     const applier = new Applier(this.state, () => fileSpool(dataDir));
     const group = node.replicate({ id, name, machine: applier, replica: APPLIER_SETTINGS });
     this.applier = applier;
-    this.stopReporting = onLongWork(() => group.reportBusy());
+    this.stopReporting = onLongWork(() => {
+      group.reportBusy();
+      node.flush();
+    });
     // The replica has no host of its own to stop, because the node belongs to `Node`.
     this.replica = new RunningReplica({ name: self, group, applier, timeoutMs, logger, stop: async () => {}, onFatal });
     const log: ProposalLog = {

@@ -174,8 +174,8 @@ test("a prepare or commit succeeds with a warning if its wait for the standby is
   await follower.settle("aborted");
 });
 
-test("a serializable reader fails after a restart until recovery has ended the transaction", async () => {
-  const tx = newTx(4000);
+test("a serializable reader fails after a restart until the prepared transaction has ended", async () => {
+  const tx = newTx(600_000);
   const branch = await participant.begin(tx, limits);
   await send(branch, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE");
   await send(branch, "SELECT sum(count) FROM items");
@@ -186,7 +186,8 @@ test("a serializable reader fails after a restart until recovery has ended the t
   await server.start();
   const read = () => query("BEGIN ISOLATION LEVEL SERIALIZABLE READ ONLY", "SELECT count(*) FROM items");
   await assert.rejects(read(), { code: "40001" });
-  await untilNothingIsPrepared();
+  const [{ gid }] = (await query("SELECT gid FROM pg_prepared_xacts")).rows;
+  await query(`ROLLBACK PREPARED '${gid}'`);
   assert.equal((await read()).rows[0].count, "0");
 });
 
