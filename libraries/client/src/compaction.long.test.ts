@@ -36,7 +36,7 @@ test("a cluster that only hands out locks never fills up, and its other clients 
   const cluster = await begin(t, 3);
   const problems: unknown[] = [];
   // A slow machine lets the job miss a due time, which has nothing to do with compaction.
-  const note = (fields: object, text: string): void => void ("missed" in fields || problems.push([fields, text]));
+  const note = (...facts: unknown[]): void => void ("missed" in Object(facts[0]) || problems.push(facts));
   const q = cluster.connect({ logger: { debug: () => {}, info: () => {}, warn: note, error: note } });
   const other = cluster.connect();
   const end = new AbortController();

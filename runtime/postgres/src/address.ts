@@ -144,8 +144,8 @@ function serverOfUrl(url: URL, tls?: ClientTls, sslnegotiation?: string): Server
 /**
  * Takes a pool's settings, but runs no call on its connections. Otherwise a full pool would keep leases from being
  * renewed, and transactions that wait for a lock could occupy the connection that its holder needs. The pool's
- * `connect` listeners are not run on our connections, because nobody awaits their queries, so closing a connection under one would end the
- * process with an unhandled rejection.
+ * `connect` listeners are not run on our connections, because nobody awaits their queries, so closing a connection
+ * under one would end the process with an unhandled rejection.
  */
 function serverOfPool(pool: PostgresPool): Server {
   const options: Settings = pool.options;

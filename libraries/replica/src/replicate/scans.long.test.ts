@@ -37,5 +37,8 @@ test("a command that blocks the leader beyond the election timeout runs once", a
   );
   assert.deepEqual(lengths, [1000, 1000, 1000]);
   const runs = await Promise.all(instances.map((instance) => ask(instance, "runs")));
-  assert.equal(runs.reduce((sum, count) => sum + count), NAMES.length);
+  assert.equal(
+    runs.reduce((sum, count) => sum + count),
+    NAMES.length,
+  );
 });
