@@ -6,6 +6,7 @@ import { type Chubby, type FileContents, hasReason, type OpenFile } from "@quora
 
 import type { ClusterFlags } from "../cluster/endpoints.ts";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
+import { shown } from "../terminal/printable.ts";
 import { table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { untilSignal, withFile, withFileForLong } from "./cell.ts";
@@ -97,7 +98,7 @@ export async function list(directory: string = "/", flags: ClusterFlags, termina
 }
 
 function print({ contents, stat }: FileContents, { json }: ClusterFlags, terminal: Terminal): void {
-  if (json !== true) terminal.write(contents);
+  if (json !== true) terminal.write(shown(contents, terminal));
   else {
     const text = contents.toBase64();
     terminal.write(`${JSON.stringify({ ...stat, contents: text })}\n`);

@@ -15,6 +15,7 @@ import * as v from "valibot";
 import { type ClusterFlags, endpointsOf } from "../cluster/endpoints.ts";
 import { ask, operate } from "../cluster/operate.ts";
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
+import { shown } from "../terminal/printable.ts";
 import { table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { withDocument } from "./copy.ts";
@@ -87,8 +88,8 @@ export async function exportOne(
       throw new CliError({ code: "usage", reason: `there is nothing in the document ${name}` });
     }
     if (json === true) terminal.write(`${JSON.stringify(contentOf(doc))}\n`);
-    else if (text === undefined) terminal.write(doc.encode());
-    else terminal.write(textIn(doc, text === true ? undefined : text));
+    else if (text === undefined) terminal.write(shown(doc.encode(), terminal));
+    else terminal.write(shown(textIn(doc, text === true ? undefined : text), terminal));
   });
   return EXIT.fine;
 }

@@ -44,7 +44,7 @@ export async function get(key: string, flags: GetFlags, terminal: Terminal): Pro
   if (json === true) terminal.write(rangeJson(response));
   else {
     const line = keysOnly ? keyLine : prefix === true ? pairLine : valueLine;
-    for (const kv of response.kvs) terminal.write(line(kv));
+    for (const kv of response.kvs) terminal.write(line(kv, terminal));
     if (response.kvs.length === 0 && prefix !== true && /[*/]$/.test(key)) {
       const start = JSON.stringify(key.replace(/\*$/, ""));
       terminal.warn(`quorate: no key is named ${key}; for several keys, run quorate kv get ${start} --prefix`);
@@ -96,7 +96,7 @@ export async function watch(key: string, flags: WatchFlags, terminal: Terminal):
   const format = flags.json === true ? eventJson : eventLine;
   await withClient(flags, async (client) => {
     for await (const event of client.watch(keysOf(key, flags.prefix), after, stop.signal))
-      terminal.write(format(event));
+      terminal.write(format(event, terminal));
   });
   return EXIT.fine;
 }

@@ -1,8 +1,11 @@
-/** Formats keys and values: unchanged bytes for pipes, JSON for programs. */
+/** Formats keys and values: unchanged bytes for pipes, escaped text for terminals, and JSON for programs. */
 
 import { isUtf8 } from "node:buffer";
 
 import type { KeyValueMessage } from "@quorate/etcd/wire";
+
+import { printable, shown } from "../terminal/printable.ts";
+import type { Terminal } from "../terminal/terminal.ts";
 
 /** A key and its value. Only etcd has the optional fields. */
 export type KeyValue = Pick<KeyValueMessage, "key" | "value" | "modRevision"> & Partial<KeyValueMessage>;
@@ -38,17 +41,17 @@ export function rangeJson({ revision, kvs, more, count }: Pairs): string {
 }
 
 /** The stored value and a newline. */
-export function valueLine({ value }: KeyValue): Uint8Array {
-  return Buffer.concat([value, NEWLINE]);
+export function valueLine({ value }: KeyValue, terminal: Terminal): Uint8Array {
+  return Buffer.concat([shown(value, terminal), NEWLINE]);
 }
 
-/** Formats a pair as `key<TAB>value`, with the stored bytes unchanged. */
-export function pairLine({ key, value }: KeyValue): Uint8Array {
-  return Buffer.concat([key, TAB, value, NEWLINE]);
+/** Formats a pair as `key<TAB>value`. */
+export function pairLine({ key, value }: KeyValue, terminal: Terminal): Uint8Array {
+  return lineOf([key, value], terminal);
 }
 
-export function keyLine({ key }: KeyValue): Uint8Array {
-  return Buffer.concat([key, NEWLINE]);
+export function keyLine({ key }: KeyValue, terminal: Terminal): Uint8Array {
+  return lineOf([key], terminal);
 }
 
 export function eventJson({ type, kv }: WatchEvent): string {
@@ -57,10 +60,14 @@ export function eventJson({ type, kv }: WatchEvent): string {
 }
 
 /** Formats an event as `put<TAB>key<TAB>value` or `delete<TAB>key`. */
-export function eventLine({ type, kv }: WatchEvent): Uint8Array {
-  const key = kv?.key ?? NOTHING;
-  if (type !== 0) return Buffer.concat([Buffer.from("delete\t"), key, NEWLINE]);
-  return Buffer.concat([Buffer.from("put\t"), key, TAB, kv?.value ?? NOTHING, NEWLINE]);
+export function eventLine({ type, kv }: WatchEvent, terminal: Terminal): Uint8Array {
+  const { key = NOTHING, value = NOTHING } = kv ?? {};
+  return lineOf(type === 0 ? ["put", key, value] : ["delete", key], terminal);
+}
+
+function lineOf(fields: readonly (string | Uint8Array)[], terminal: Terminal): Uint8Array {
+  const parts = fields.flatMap((field) => [shown(field, terminal, printable), TAB]);
+  return Buffer.concat([...parts.slice(0, -1), NEWLINE]);
 }
 
 const NEWLINE = Buffer.from("\n");

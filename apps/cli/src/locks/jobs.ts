@@ -26,8 +26,8 @@ export async function listJobs(prefix: string = "", flags: ClientFlags, terminal
 export async function retireJob(name: string, flags: ClientFlags, terminal: Terminal): Promise<ExitStatus> {
   if (name === "") throw new CliError({ code: "usage", reason: "--retire needs the name of a job" });
   await using q = clientFor(flags);
-  if (!(await q.retireJob(name))) throw new QuorateError("refused", `no job of every has the name ${printable(name)}`);
-  terminal.write(`${printable(name)} was retired\n`);
+  if (!(await q.retireJob(name))) throw new QuorateError("refused", `no job of every has the name ${name}`);
+  terminal.write(`${name} was retired\n`);
   return EXIT.fine;
 }
 
@@ -43,15 +43,15 @@ function rowsOf({ name, schedule, nextDue, lastRun, running }: JobStatus): reado
   if (lastRun !== undefined) {
     const { due, outcome, durationMs, instance } = lastRun;
     const result: Cell = outcome === "succeeded" ? outcome : { text: outcome, colour: "red" };
-    runs.push([timeOf(due), result, durationMs === undefined ? "" : duration(durationMs), printable(instance)]);
+    runs.push([timeOf(due), result, durationMs === undefined ? "" : duration(durationMs), shortened(instance)]);
   }
   if (running !== undefined) {
     const { due, startedAt, instance } = running;
-    runs.push([timeOf(due), "running", duration(Math.max(0, Date.now() - startedAt)), printable(instance)]);
+    runs.push([timeOf(due), "running", duration(Math.max(0, Date.now() - startedAt)), shortened(instance)]);
   }
   const [first = ["", "no run yet", "", ""], second] = runs;
   return [
-    [printable(name), scheduleText(schedule), ...first, nextCell(nextDue), printable(lastRun?.error ?? "")],
+    [shortened(name), scheduleText(schedule), ...first, nextCell(nextDue), shortened(lastRun?.error ?? "")],
     ...(second ? [["", "", ...second]] : []),
   ];
 }
@@ -66,7 +66,6 @@ function timeOf(ms: number): string {
   return new Date(ms).toISOString().replace(".000Z", "Z");
 }
 
-/** Escapes control characters, with which another client's text could command the terminal. */
-function printable(text: string): string {
-  return JSON.stringify(text.slice(0, 100)).slice(1, -1);
+function shortened(text: string): string {
+  return text.slice(0, 100);
 }

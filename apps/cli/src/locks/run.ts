@@ -5,6 +5,7 @@ import { processName } from "@quorate/client";
 
 import type { ClientFlags } from "../cluster/target.ts";
 import { CliError, EXIT, type ExitStatus, usage } from "../errors.ts";
+import { shown } from "../terminal/printable.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { findInherited } from "./inherited.ts";
 import { Job } from "./job.ts";
@@ -65,7 +66,7 @@ export async function elect(
   }
   const leader = (await statusOf(lock))?.holders[0];
   if (leader === undefined) terminal.warn(`quorate: ${lock.name} has no leader`);
-  else terminal.write(`${leader.value}\n`);
+  else terminal.write(shown(`${leader.value}\n`, terminal));
   return leader === undefined ? EXIT.failed : EXIT.fine;
 }
 

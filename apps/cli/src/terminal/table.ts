@@ -1,5 +1,6 @@
 /** Plain text tables: a line of headings, minimal column widths, no borders. */
 
+import { printable } from "./printable.ts";
 import type { Colour, Terminal } from "./terminal.ts";
 
 /** Text, or text in a colour. */
@@ -13,7 +14,7 @@ export interface Column {
 
 const GAP = "  ";
 
-/** Renders rows under headings; ends with a newline. Missing cells are blank. */
+/** Renders rows under headings, with a final newline. Missing cells are blank, and control characters are escaped. */
 export function table(
   columns: readonly Column[],
   rows: readonly (readonly Cell[])[],
@@ -35,12 +36,11 @@ export function table(
 
 function textOf(cell: Cell | undefined): string {
   if (cell === undefined) return "";
-  return typeof cell === "string" ? cell : cell.text;
+  return printable(typeof cell === "string" ? cell : cell.text);
 }
 
 function paintedCell(cell: Cell | undefined, paint: Terminal["paint"]): string {
-  if (cell === undefined) return "";
-  return typeof cell === "string" ? cell : paint(cell.colour, cell.text);
+  return typeof cell === "object" ? paint(cell.colour, textOf(cell)) : textOf(cell);
 }
 
 /** Assumes that all characters have a width of one column. */

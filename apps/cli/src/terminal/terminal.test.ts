@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { printableLines } from "./printable.ts";
 import { table } from "./table.ts";
 import { painter, wantsColour } from "./terminal.ts";
 import { counted, duration } from "./units.ts";
@@ -21,6 +22,19 @@ test("colour does not change the width of a column", () => {
   const cells = [[{ text: "ok", colour: "green" } as const, "x"]];
   const text = table([{ title: "A" }, { title: "B" }], cells, painter(true));
   assert.ok(text.includes("\u001B[32mok\u001B[39m  x"));
+});
+
+test("a table escapes control characters, also in coloured cells, and keeps its columns aligned", () => {
+  const rows = [
+    ["a\n\u009B\u202Eä", "x"],
+    [{ text: "\u001B[2J", colour: "red" } as const, "y"],
+  ];
+  const lines = table([{ title: "A" }, { title: "B" }], rows, painter(false)).split("\n");
+  assert.deepEqual(lines.slice(1), [String.raw`a\n\u009b\u202eä  x`, String.raw`\u001b[2J         y`, ""]);
+});
+
+test("a text of several lines keeps its line breaks and tabs, but no carriage return that overwrites a line", () => {
+  assert.equal(printableLines("a\tb\r\nc\n\rd\u007F"), "a\tb\r\nc\n\\rd\\u007f");
 });
 
 test("colours are used only on terminals, unless NO_COLOR is set", () => {

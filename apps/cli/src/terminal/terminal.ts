@@ -2,12 +2,14 @@
 
 import { styleText } from "node:util";
 
+import { printableLines } from "./printable.ts";
+
 export type Colour = "bold" | "dim" | "red" | "green" | "yellow" | "cyan";
 
 export interface Terminal {
   /** Writes to standard output without changes. */
   readonly write: (text: string | Uint8Array) => void;
-  /** Writes one line to standard error. */
+  /** Writes one line to standard error. Control characters are escaped, because an error may quote anybody's text. */
   readonly warn: (line: string) => void;
   /** Adds a colour, if colours are enabled. */
   readonly paint: (colour: Colour, text: string) => string;
@@ -31,7 +33,7 @@ export function systemTerminal(): Terminal {
   const interactive = process.stdout.isTTY;
   return {
     write: (text) => void process.stdout.write(text),
-    warn: (line) => void process.stderr.write(`${line}\n`),
+    warn: (line) => void process.stderr.write(`${printableLines(line)}\n`),
     paint: painter(wantsColour(interactive, process.env)),
     interactive,
   };
