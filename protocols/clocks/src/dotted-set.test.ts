@@ -163,3 +163,8 @@ test("sets are decoded to themselves, and invalid bytes are rejected", async () 
   const entry = { actor: "r", counter: 1, values: [1, 2], changed: 1 };
   assert.throws(() => decode(setCodec, encode(setCodec, new DottedSet([entry]))), MalformedInput);
 });
+
+test("a write without an actor's name is refused, because the set could not be read again", () => {
+  const empty = new DottedSet<string>();
+  assert.throws(() => empty.write(empty.context, "", "milk"), /non-empty string/);
+});

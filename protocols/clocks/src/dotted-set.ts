@@ -13,7 +13,7 @@
 
 import { type Codec, list, MalformedInput, struct, uint } from "@quorate/kernel";
 
-import { type Actor, actorCodec, compareActors, counterCodec } from "./actor.ts";
+import { type Actor, actorCodec, checkedActor, compareActors, counterCodec } from "./actor.ts";
 import { countable } from "./errors.ts";
 import { VersionVector } from "./version-vector.ts";
 
@@ -70,6 +70,7 @@ export class DottedSet<T> {
    * @throws ClockError `overflow`
    */
   write(context: VersionVector, actor: Actor, value: T): DottedSet<T> {
+    checkedActor(actor);
     const changed = this.time + 1;
     const counter = countable(this.counter(context, actor) + 1);
     return new DottedSet(

@@ -1,6 +1,6 @@
 /** The reasons why an operation on a clock can fail. */
 export type ClockErrorCode =
-  /** A counter would exceed 2^53 - 1, the highest exact integer. */
+  /** A counter would exceed 2^53 - 1, the highest exact integer, or an interval tree stamp would get too deep. */
   | "overflow"
   /** A remote time is further ahead than allowed. */
   | "ahead"

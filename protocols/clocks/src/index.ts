@@ -15,7 +15,7 @@ export {
   noDisk,
 } from "./hybrid.ts";
 export { type Events, type Identity, IntervalStamp } from "./interval-tree.ts";
-export { intervalCodec, intervalFromJSON, MAX_DEPTH } from "./interval-tree-codec.ts";
+export { intervalCodec, intervalFromJSON } from "./interval-tree-codec.ts";
 export { dottedSetFromJSON, hybridFromJSON, lamportFromJSON } from "./json.ts";
 export { compareLamport, LamportClock, lamportCodec, type LamportStamp } from "./lamport.ts";
 export { VectorClock } from "./vector-clock.ts";

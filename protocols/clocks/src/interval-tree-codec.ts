@@ -6,10 +6,7 @@
 import { type Codec, MalformedInput, uint } from "@quorate/kernel";
 
 import { ClockError } from "./errors.ts";
-import { type Events, type Identity, IntervalStamp, normalEvents, normalIdentity } from "./interval-tree.ts";
-
-/** Maximum depth of a decoded tree. Each fork increases the depth by one, and joins reduce it. */
-export const MAX_DEPTH = 256;
+import { type Events, type Identity, IntervalStamp, MAX_DEPTH, normalEvents, normalIdentity } from "./interval-tree.ts";
 
 const NODE = 2;
 
@@ -24,9 +21,9 @@ const identityCodec: Codec<Identity> = {
 };
 
 function readIdentity(next: () => number, depth: number): Identity {
-  if (depth === 0) throw new MalformedInput("identity too deep");
   const tag = next();
   if (tag === 0 || tag === 1) return tag;
+  if (depth === 0) throw new MalformedInput("identity too deep");
   if (tag !== NODE) throw new MalformedInput("no identity");
   const left = readIdentity(next, depth - 1);
   const right = readIdentity(next, depth - 1);
@@ -50,9 +47,9 @@ const eventsCodec: Codec<Events> = {
 };
 
 function readEvents(next: () => number, depth: number): Events {
-  if (depth === 0) throw new MalformedInput("events too deep");
   const word = next();
   if (word % 2 === 0) return word / 2;
+  if (depth === 0) throw new MalformedInput("events too deep");
   const n = (word - 1) / 2;
   const left = readEvents(next, depth - 1);
   const right = readEvents(next, depth - 1);

@@ -6,8 +6,8 @@ import * as fc from "fast-check";
 import { decode, encode, MalformedInput, Random } from "@quorate/kernel";
 
 import { ClockError } from "./errors.ts";
-import { IntervalStamp } from "./interval-tree.ts";
-import { intervalCodec, intervalFromJSON, MAX_DEPTH } from "./interval-tree-codec.ts";
+import { IntervalStamp, MAX_DEPTH } from "./interval-tree.ts";
+import { intervalCodec, intervalFromJSON } from "./interval-tree-codec.ts";
 
 test("the example in the paper's figure gives the paper's stamps (§4)", () => {
   const [a, b] = IntervalStamp.seed.fork();
@@ -120,6 +120,20 @@ test("trees that would overflow the stack are rejected", () => {
   let json: unknown = 0;
   for (let i = 0; i <= MAX_DEPTH; i++) json = [1, json];
   assert.throws(() => intervalFromJSON([json, 0]), ClockError);
+});
+
+test("the deepest stamps that forks can make are read again, and one more fork is refused", () => {
+  let kept = IntervalStamp.seed;
+  for (let forks = 0; forks < MAX_DEPTH; forks++) {
+    const [mine, theirs] = kept.fork();
+    kept = mine.join(theirs.event().peek());
+  }
+  kept = kept.event().event();
+  assert.equal(kept.join(kept.event().peek()).compare(kept), "after");
+  const json = JSON.stringify(kept);
+  assert.equal(JSON.stringify(intervalFromJSON(JSON.parse(json))), json);
+  assert.equal(JSON.stringify(decode(intervalCodec, encode(intervalCodec, kept))), json);
+  assert.throws(() => kept.fork(), { code: "overflow", message: /fork the stamps of other participants/ });
 });
 
 test("invalid JSON is rejected", () => {

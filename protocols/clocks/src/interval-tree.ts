@@ -21,6 +21,12 @@ export type Identity = 0 | 1 | readonly [left: Identity, right: Identity];
 export type Events = number | readonly [base: number, left: Events, right: Events];
 
 /**
+ * The most nested pairs that an identity may have, so that no operation overflows the stack. A fork adds at most one,
+ * and joins remove them. An event tree is never deeper than the identities that have raised it.
+ */
+export const MAX_DEPTH = 1000;
+
+/**
  * A stamp of an interval tree clock, for participants without names. Immutable.
  *
  * @example
@@ -39,9 +45,12 @@ export class IntervalStamp {
   /** The initial stamp, which owns the whole interval. A system uses it once, and forks all other stamps from it. */
   static readonly seed: IntervalStamp = new IntervalStamp(1, 0);
 
-  /** Divides the identity in two. The original stamp must not be used afterwards. */
+  /**
+   * Divides the identity in two. The original stamp must not be used afterwards.
+   * @throws ClockError `overflow` if the identity has already been halved 1,000 times
+   */
   fork(): readonly [IntervalStamp, IntervalStamp] {
-    const [left, right] = split(this.identity);
+    const [left, right] = split(this.identity, 0);
     return [new IntervalStamp(left, this.events), new IntervalStamp(right, this.events)];
   }
 
@@ -85,9 +94,13 @@ export class IntervalStamp {
   }
 }
 
-function split(identity: Identity): readonly [Identity, Identity] {
+function split(identity: Identity, depth: number): readonly [Identity, Identity] {
   if (identity === 0) return [0, 0];
   if (identity === 1) {
+    if (depth >= MAX_DEPTH) {
+      const advice = "fork the stamps of other participants too, and join those of participants that have left";
+      throw new ClockError("overflow", `this stamp's identity has been halved ${MAX_DEPTH} times: ${advice}`);
+    }
     return [
       [1, 0],
       [0, 1],
@@ -95,14 +108,14 @@ function split(identity: Identity): readonly [Identity, Identity] {
   }
   const [left, right] = identity;
   if (left === 0) {
-    const [a, b] = split(right);
+    const [a, b] = split(right, depth + 1);
     return [
       [0, a],
       [0, b],
     ];
   }
   if (right === 0) {
-    const [a, b] = split(left);
+    const [a, b] = split(left, depth + 1);
     return [
       [a, 0],
       [b, 0],
@@ -198,7 +211,7 @@ function fill(identity: Identity, events: Events): Events {
  * The penalty for recording an event in a way that adds a node to the event tree. It outweighs any depth, so `grow`
  * prefers to increment an existing node.
  */
-const NEW_NODE = 1_000;
+const NEW_NODE = MAX_DEPTH;
 
 /**
  * The paper's `grow`: raises the event tree by 1 at the cheapest point of the owned interval. It prefers a point that

@@ -125,3 +125,10 @@ test("arbitrary bytes are decoded to a vector or rejected as malformed", async (
     }),
   );
 });
+
+test("an entry that could not be read again is refused when it is made", () => {
+  const { empty } = VersionVector;
+  assert.throws(() => empty.increment(""), /non-empty string/);
+  assert.throws(() => VersionVector.of([["", 1]]), /non-empty string/);
+  for (const counter of [-1, 1.5, NaN]) assert.throws(() => empty.with("a", counter), RangeError);
+});

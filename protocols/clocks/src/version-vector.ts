@@ -9,7 +9,7 @@
 
 import { type Codec, MalformedInput, uint } from "@quorate/kernel";
 
-import { type Actor, actorCodec, counterCodec, type Order, orderOf } from "./actor.ts";
+import { type Actor, actorCodec, checkedActor, counterCodec, type Order, orderOf } from "./actor.ts";
 import { ClockError, countable } from "./errors.ts";
 
 /**
@@ -38,8 +38,7 @@ export class VersionVector {
   static of(entries: Iterable<readonly [actor: Actor, counter: number]>): VersionVector {
     const highest = new Map<Actor, number>();
     for (const [actor, counter] of entries) {
-      if (!Number.isSafeInteger(counter) || counter < 0)
-        throw new RangeError(`a counter is ${counter}, but must be an unsigned integer`);
+      checkEntry(actor, counter);
       if (counter > (highest.get(actor) ?? 0)) highest.set(actor, counter);
     }
     const actors = [...highest.keys()].toSorted();
@@ -66,6 +65,7 @@ export class VersionVector {
 
   /** A copy with another counter for `actor`; 0 removes the actor. */
   with(actor: Actor, counter: number): VersionVector {
+    checkEntry(actor, counter);
     const at = this.search(actor);
     const known = this.actors[at] === actor ? 1 : 0;
     if (counter === 0) {
@@ -169,6 +169,13 @@ export class VersionVector {
     }
     return low;
   }
+}
+
+/** @throws TypeError or RangeError for an entry that could not be read again from JSON. */
+function checkEntry(actor: Actor, counter: number): void {
+  checkedActor(actor);
+  if (!Number.isSafeInteger(counter) || counter < 0)
+    throw new RangeError(`a counter is ${counter}, but must be an unsigned integer`);
 }
 
 function areSame<T>(left: readonly T[], right: readonly T[]): boolean {
