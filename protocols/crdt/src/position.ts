@@ -171,21 +171,38 @@ export function elementKey(position: Position): string {
  * @param dot - The dot of the insertion or move. It makes the position unique, so it must not be used for another one.
  */
 export function between(left: Position | undefined, right: Position | undefined, dot: Dot): Step {
-  const [lefts, rights] = [pathTo(left), pathTo(right)];
-  let depth = 0;
-  while (isSameSublist(lefts[depth + 1], rights[depth + 1])) depth++;
-  const [before, after] = [lefts[depth], rights[depth]];
+  const depth = lastSharedDepth(left, right);
+  const [before, after] = [stepAt(left, depth), stepAt(right, depth)];
   if (before === undefined || after === undefined || hasRoom(before, after, dot)) {
     return stepBetween(before ?? { parent: undefined, side: LEFT }, before, after, dot);
   }
   // Go one level down along one neighbour's path. The new element is at an end of that sublist, where there is room.
   // If both paths pass the same element and the left one ends there, only the right one leads into the gap.
   if (before === after ? before === left : isNewerOnBranch(after, before)) {
-    const next = rights[depth + 1];
+    const next = stepAt(right, depth + 1);
     return stepBetween(next ?? { parent: after, side: LEFT }, undefined, next, dot);
   }
-  const next = lefts[depth + 1];
+  const next = stepAt(left, depth + 1);
   return stepBetween(next ?? { parent: before, side: RIGHT }, next, undefined, dot);
+}
+
+/**
+ * Returns the greatest depth at which both paths lie in the same sublist. They do so at all lower depths too, which
+ * allows a binary search.
+ */
+function lastSharedDepth(left: Position | undefined, right: Position | undefined): number {
+  let [low, high] = [0, Math.min(left?.depth ?? 0, right?.depth ?? 0)];
+  while (low < high) {
+    const middle = (low + high + 1) >>> 1;
+    if (isSameSublist(stepAt(left, middle), stepAt(right, middle))) low = middle;
+    else high = middle - 1;
+  }
+  return low;
+}
+
+/** Returns the step of a path at a depth, or `undefined` if the path is shorter. */
+function stepAt(position: Position | undefined, depth: number): Position | undefined {
+  return position === undefined || position.depth < depth ? undefined : ancestorAt(position, depth);
 }
 
 function isSameSublist(a: Step | undefined, b: Step | undefined): boolean {

@@ -163,3 +163,39 @@ test("a key that has only the records of removals does not exist, so collecting 
   assert.ok(replica.stable(replica.version) > 0);
   assert.deepEqual(replica.value, empty);
 });
+
+test("random creations, moves and removals among siblings give the order that an array has", () => {
+  const [a] = replicas(1);
+  const random = new Random(7);
+  const expected: NodeName[] = [];
+  a!.mutate((handle) => {
+    for (let step = 0; step < 1000; step++) {
+      const kind = expected.length === 0 ? 0 : random.below(4);
+      const [node] = kind < 2 ? [] : expected.splice(random.below(expected.length), 1);
+      const index = random.below(expected.length + 1);
+      if (node === undefined) expected.splice(index, 0, handle.create(ROOT, index));
+      else if (kind === 3) handle.remove(node);
+      else {
+        assert.throws(() => handle.move(node, ROOT, expected.length + 1), RangeError);
+        handle.move(node, ROOT, index);
+        expected.splice(index, 0, node);
+      }
+      assert.deepEqual(handle.children(), expected);
+    }
+  }, 0);
+  assert.deepEqual(Replica.decode(type, "b", a!.encode()).value, a!.value);
+});
+
+test("an edit among many siblings looks at only a few of them", (t) => {
+  const [a] = replicas(1);
+  const names = plant(a!, ...Array.from({ length: 4000 }, () => ""));
+  a!.mutate((handle) => {
+    // The tree looks up the position of each sibling that it compares.
+    const lookups = t.mock.method(Map.prototype, "get");
+    handle.create();
+    handle.move(names[2000]!, ROOT, 3000);
+    handle.remove(names[3500]!);
+    lookups.mock.restore();
+    assert.ok(lookups.mock.callCount() < 1000, String(lookups.mock.callCount()));
+  }, 0);
+});

@@ -16,7 +16,7 @@ import { type Cursor } from "../causal/cursor.ts";
 import { type PackedDot } from "../causal/dots.ts";
 import { compareTimestamps, type State, type Timestamp } from "../causal/state.ts";
 import { type Derived, type Key, type Leaf, type Node, type Store } from "../causal/stores.ts";
-import { between, comparePositions, type Positioned } from "../position.ts";
+import { between, comparePositions, type Position, type Positioned } from "../position.ts";
 import { checkIndex } from "../values.ts";
 import {
   type AnyType,
@@ -178,14 +178,15 @@ export class TreeHandle<T extends AnyType> extends Handle<readonly TreeNode<Valu
   private put(node: NodeName, parent: NodeName, index: number | undefined): void {
     const outline = this.outline();
     const { state } = this.cursor;
-    const siblings = (outline.children.get(parent) ?? []).filter((one) => one !== node);
-    const at = index ?? siblings.length;
-    checkIndex(at, siblings.length);
-    const step = between(
-      outline.at.get(siblings[at - 1] ?? ROOT)?.place,
-      outline.at.get(siblings[at] ?? ROOT)?.place,
-      state.nextDot,
-    );
+    const siblings = outline.children.get(parent) ?? [];
+    // If the node is among the siblings already, the index counts only the others.
+    const isAmong = outline.at.get(node)?.parent === parent;
+    const own = isAmong ? indexAmong(outline, siblings, node) : Infinity;
+    const placeAt = (i: number): Position | undefined => outline.at.get(siblings[i < own ? i : i + 1] ?? ROOT)?.place;
+    const others = siblings.length - Number(isAmong);
+    const at = index ?? others;
+    checkIndex(at, others);
+    const step = between(placeAt(at - 1), placeAt(at), state.nextDot);
     const move: Move = { ...state.causalTime(), parent, place: state.positions.intern(step) };
     this.cursor.child(node).child(MOVES).add(move);
     // The new move is later than all others, so it can be applied to the cached tree without a replay.
@@ -311,18 +312,33 @@ function place(outline: Outline, node: NodeName, move: Move): boolean {
   return true;
 }
 
-/** Applies one more move to a tree with sorted children. */
+/** Applies one more move, which must create no cycle, to a tree with sorted children. */
 function play(outline: Outline, node: NodeName, move: Move): void {
   const before = outline.at.get(node);
-  place(outline, node, move);
   if (before !== undefined) {
     const siblings = outline.children.get(before.parent)!;
-    siblings.splice(siblings.indexOf(node), 1);
+    siblings.splice(indexAmong(outline, siblings, node), 1);
   }
+  outline.at.set(node, move);
   const siblings = outline.children.get(move.parent) ?? [];
   outline.children.set(move.parent, siblings);
-  const at = siblings.findIndex((other) => comparePositions(outline.at.get(other)!.place, move.place) > 0);
-  siblings.splice(at < 0 ? siblings.length : at, 0, node);
+  siblings.splice(indexAmong(outline, siblings, node), 0, node);
+}
+
+/** Returns the index of a node among sorted siblings, or the index at which it belongs. */
+function indexAmong(outline: Outline, siblings: readonly NodeName[], node: NodeName): number {
+  let [low, high] = [0, siblings.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (compareSiblings(outline, siblings[middle]!, node) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+function compareSiblings(outline: Outline, a: NodeName, b: NodeName): number {
+  if (a === b) return 0;
+  return comparePositions(outline.at.get(a)!.place, outline.at.get(b)!.place) || (a < b ? -1 : 1);
 }
 
 function arrange(outline: Outline): void {
@@ -331,11 +347,7 @@ function arrange(outline: Outline): void {
     if (siblings === undefined) outline.children.set(parent, [node]);
     else siblings.push(node);
   }
-  const order = (a: NodeName, b: NodeName): number => {
-    const [x, y] = [outline.at.get(a)!.place, outline.at.get(b)!.place];
-    return comparePositions(x, y) || (a < b ? -1 : 1);
-  };
-  for (const siblings of outline.children.values()) siblings.sort(order);
+  for (const siblings of outline.children.values()) siblings.sort((a, b) => compareSiblings(outline, a, b));
 }
 
 /** Whether `node` is `ancestor` or one of its descendants. */
