@@ -40,10 +40,10 @@ import { type AnyType } from "./types/type.ts";
 const VERSION = 4;
 
 /**
- * Maximum nesting depth of stores. It must fit JSON with {@link MAX_NESTING} levels, each of which takes four levels of
- * stores.
+ * Maximum nesting depth of stores. It must fit the deepest schema, whose 100 levels take up to two levels of stores
+ * each, and within that JSON with {@link MAX_NESTING} levels, each of which takes up to four.
  */
-const MAX_DEPTH = 300;
+const MAX_DEPTH = 500;
 
 /** A decoded state or delta, not merged yet. */
 export interface Incoming {

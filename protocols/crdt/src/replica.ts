@@ -25,6 +25,7 @@ import { type Crdt } from "./crdt.ts";
 import { CrdtError } from "./errors.ts";
 import { Notifier, type ChangeListener, type Connection, type UpdateListener } from "./observe/notifier.ts";
 import { checkActor } from "./values.ts";
+import { checkSchema } from "./schema.ts";
 import { type AnyType, emptyStore, type Stability, type Type } from "./types/type.ts";
 
 /** Limits for received changes. */
@@ -83,6 +84,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     if (typeof (type as Partial<AnyType> | undefined)?.read !== "function") {
       throw new TypeError(`the type is ${shownValue(type)}, but must be a schema, such as counter or map({ … })`);
     }
+    checkSchema(type);
     this.limits = withDefaults(LIMITS, limits, {}, "limits");
     checkWholeNumber("limits.actors", limits.actors, 1, MAX_ACTORS);
     for (const [name, limit] of Object.entries(limits)) {

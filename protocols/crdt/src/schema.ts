@@ -70,6 +70,18 @@ function kindOf(type: AnyType): readonly [kind: (typeof KINDS)[number], inner?: 
   return [type];
 }
 
+/** @throws RangeError or TypeError for a schema that {@link readSchema} would not read as it was written. */
+export function checkSchema(type: AnyType, depth: number = 0): void {
+  if (depth > MAX_DEPTH) throw new RangeError(`a schema nests at most ${MAX_DEPTH} deep`);
+  const [, contained] = kindOf(type);
+  if (contained !== undefined) checkSchema(contained, depth + 1);
+  if (!(type instanceof MapType)) return;
+  for (const [name, field] of type.fields) {
+    if (!name.isWellFormed()) throw new TypeError(`the field ${JSON.stringify(name)} has an unpaired surrogate`);
+    checkSchema(field, depth + 1);
+  }
+}
+
 export function writeSchema(writer: Writer, type: AnyType, used: UsedFields): void {
   const [kind, contained] = kindOf(type);
   const byte = KINDS.indexOf(kind);

@@ -6,9 +6,9 @@ import { inspect } from "node:util";
 
 import * as crdt from "../index.ts";
 import { type Json, MAX_NESTING } from "../values.ts";
-import { type Type } from "./type.ts";
+import { type AnyType, type HandleOf, type Type } from "./type.ts";
 
-const { jsonDocument, list, lww, mv, Replica, tree } = crdt;
+const { jsonDocument, list, lww, map, mv, Replica, tree } = crdt;
 
 const cycle: unknown[] = [];
 cycle.push(cycle);
@@ -98,4 +98,18 @@ test("a Date, a path with undefined and a fractional index are refused", () => {
     assert.throws(() => doc.move([], 0, 0.5), /not an integer/);
     assert.throws(() => nodes.create(undefined, 0.5), /not an integer/);
   }, 0);
+});
+
+test("a schema that could not be read again is refused, and the deepest that can is read with the deepest JSON", () => {
+  const nested = <T>(count: number, wrap: (inner: T) => T, inner: T): T =>
+    count === 0 ? inner : wrap(nested(count - 1, wrap, inner));
+  const deepest = nested<AnyType>(100, list, jsonDocument);
+  assert.throws(() => new Replica(list(deepest), "a"), /nests at most 100 deep/);
+  assert.throws(() => new Replica(map({ "\uD800": jsonDocument }), "a"), /unpaired surrogate/);
+  const replica = new Replica(deepest, "a");
+  const json = nested<Json>(63, (inner) => [inner], 1);
+  // The casts are safe because the schema consists of 100 lists around a JSON document.
+  const push = (handle: unknown): unknown => (handle as { push(): unknown }).push();
+  replica.mutate((root) => (nested(100, push, root) as HandleOf<typeof jsonDocument>).set([], json), 1);
+  assert.deepEqual(Replica.decode(deepest, "b", replica.encode()).value, replica.value);
 });
