@@ -67,7 +67,7 @@ export class Administration {
     return this.withStranded(listing);
   }
 
-  /** Lists the aborted transactions of which a statement such as `TRUNCATE` has committed a part in a database. */
+  /** Lists the aborted transactions in which a statement such as `TRUNCATE` has committed this database's part. */
   private async earlyCommitsAt(participant: string): Promise<readonly TxView[]> {
     const database = await this.participants.get(participant);
     if (database?.type !== "mariadb") return [];

@@ -64,7 +64,7 @@ export function earlyCommit(participant: string, cause: unknown): QuorateError {
 
 /** Returns the error for a rollback that the server could not complete. */
 export function keptWrites(participant: string, cause: unknown): QuorateError {
-  const text = `${participant}: the run has written to a table that does not use InnoDB, so those writes have stayed, while everything else has rolled back: check them, and convert the table`;
+  const text = `${participant}: a table does not use InnoDB, so any writes of this run to it have stayed, while everything else has rolled back: check them, and convert the table`;
   return new QuorateError("participant", text, "unknown", { cause });
 }
 

@@ -27,10 +27,10 @@ import { logRecovery } from "../recovery-log.ts";
 import { backgroundTimers, ExpiringTimers, perform } from "../tasks.ts";
 import { within } from "../time.ts";
 import { LostCommit } from "./aborted.ts";
+import { CatchUp } from "./catch-up.ts";
 import { DeadlockDetector } from "./deadlocks.ts";
 import { EarlyCommitLog } from "./early-commits.ts";
 import { KeyTables } from "./key-tables.ts";
-import { LateCommits } from "./late-commits.ts";
 import type { RunCounts, TransactionStats } from "./stats.ts";
 import type { Stop } from "./stop.ts";
 import { type Naming, newTxId, type Transaction } from "./transaction.ts";
@@ -52,7 +52,7 @@ export interface Plan {
 export class Coordinator {
   readonly participants: Connections;
   readonly deadlocks: DeadlockDetector;
-  readonly lateCommits: LateCommits;
+  readonly catchUp: CatchUp;
   isClosed = false;
   private readonly directory: Directory;
   /**
@@ -70,7 +70,7 @@ export class Coordinator {
     this.directory = directory;
     this.participants = directory.connect(connections, true);
     this.forRecovery = directory.connect(RECOVERY_CONNECTIONS, false);
-    this.lateCommits = new LateCommits(this.participants);
+    this.catchUp = new CatchUp(directory, this.participants);
     this.keys = new KeyTables(directory, this.participants);
     const readerOf = async (name: string) => {
       const database = await this.participants.get(name);

@@ -1,8 +1,10 @@
 /**
- * Finds out whether a failed attempt has committed a part of its run, through a statement such as `TRUNCATE`. Most
- * branches refuse those statements. One that cannot usually notices them on its own connection. After a deadlock, a
- * timeout or a lost connection, it has to ask the server through another (see mariadb-branch.ts). If the server does
- * not answer, or the process dies, the {@link EarlyCommitLog} of every instance reports it.
+ * Finds out whether a failed attempt has left a part of its run committed. In MariaDB and MySQL that can happen through
+ * a statement such as `TRUNCATE`, or through a write to a table that does not use InnoDB.
+ *
+ * A branch usually notices both on its own connection (see mariadb-branch.ts). After a deadlock, a timeout or a lost
+ * connection it cannot, so we ask the server on another connection. If the server does not answer, or if the process
+ * dies, every instance's {@link EarlyCommitLog} still reports a statement that has committed.
  */
 
 import { type QuorateError, waitFor } from "@quorate/calls";
@@ -24,27 +26,28 @@ const LOOK_MS = 5000;
 
 /** What one run knows about the early commits of its attempts. */
 export class EarlyCommits {
-  /** The branch whose server has not answered yet, and the error with which its attempt has failed. */
-  private doubt: { readonly branch: DatabaseBranch; readonly cause: unknown } | undefined;
+  /** The branches whose servers have not answered yet, each with the error with which its attempt has failed. */
+  private readonly doubts = new Map<DatabaseBranch, unknown>();
   private found: QuorateError | undefined;
 
   /** Whether an early commit has not been ruled out. */
   get needsCheck(): boolean {
-    return this.doubt !== undefined || this.found !== undefined;
+    return this.doubts.size > 0 || this.found !== undefined;
   }
 
   /**
-   * Examines a failed attempt after its rollback. If the server does not answer soon, the doubt remains.
+   * Examines a failed attempt after its rollback. If a server does not answer soon, {@link needsCheck} stays true.
    * @throws QuorateError if this or an earlier attempt has committed early
    */
   async check(tx: Transaction | undefined, cause: unknown, deadlineMs: number): Promise<void> {
+    const before = this.doubts.size;
     for (const { branch } of tx?.enlistments ?? []) {
       if (branch?.mayHaveCommitted) throw earlyCommit(branch.participant, cause);
       if (branch?.hasKeptWrites) throw keptWrites(branch.participant, cause);
-      if (branch?.askEarlyCommit === undefined) continue;
-      this.doubt = { branch, cause };
-      await within(Math.min(performance.now() + ASK_MS, deadlineMs + LATE_MS), this.ask()).catch(() => {});
+      if (branch?.askEarlyCommit ?? branch?.askKeptWrites) this.doubts.set(branch, cause);
     }
+    if (this.doubts.size > before)
+      await within(Math.min(performance.now() + ASK_MS, deadlineMs + LATE_MS), this.ask()).catch(() => {});
     if (this.found !== undefined) throw this.found;
   }
 
@@ -58,10 +61,14 @@ export class EarlyCommits {
   }
 
   private async ask(): Promise<void> {
-    const { doubt } = this;
-    if (await doubt?.branch.askEarlyCommit?.()) this.found ??= earlyCommit(doubt!.branch.participant, doubt!.cause);
-    // A late answer must not clear the doubt about a later attempt.
-    if (this.doubt === doubt) this.doubt = undefined;
+    const asking = Array.from(this.doubts, async ([branch, cause]) => {
+      if (await branch.askEarlyCommit?.()) this.found ??= earlyCommit(branch.participant, cause);
+      else if (await branch.askKeptWrites?.()) this.found ??= keptWrites(branch.participant, cause);
+      this.doubts.delete(branch);
+    });
+    // Wait for all servers, because one may report a commit after another has failed.
+    await Promise.allSettled(asking);
+    await Promise.all(asking);
   }
 }
 
@@ -69,9 +76,9 @@ export class EarlyCommits {
 export class EarlyCommitLog {
   private readonly participants: Connections;
   private readonly logger: Log;
-  /** What each database has listed last time. */
+  /** For each database, the early commits that it has listed most recently. They have already been logged. */
   private readonly logged = new Map<string, readonly TxId[]>();
-  /** When each database is asked next, by `performance.now`. It is infinite while a question is under way. */
+  /** When each database is queried next, by `performance.now`. The time is infinite while a query is running. */
   private readonly dueMs: Map<string, number>;
 
   /** @param names - The participants that are a MariaDB or MySQL. */

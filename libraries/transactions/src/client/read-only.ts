@@ -41,6 +41,7 @@ export async function removeReadOnly(
   if (hasFailed()) return remaining;
   const votes = all.map(({ name, branch }, index) => ({ name, branch, vote: answers[index] }));
   const needsDecider = answers.includes("written");
+  let replaced: Branch | undefined;
   for (const { name, branch, vote } of votes) {
     const decides = needsDecider && name === decider;
     if (vote === "written" || (decides && vote === "unwritten")) {
@@ -48,11 +49,11 @@ export async function removeReadOnly(
       continue;
     }
     branches.delete(name);
-    // The database that must store the commit decision has a `READ ONLY` branch, which cannot do that. The commit will
-    // open a second branch there, so end this one now to free its place in a pooler.
-    if (decides) branch.settle("aborted").catch(() => {});
+    if (decides) replaced = branch;
     removed.push(branch);
   }
+  // A `READ ONLY` branch cannot store the commit decision, so the commit will open a second branch in its database.
+  if (replaced !== undefined && isDatabaseBranch(replaced)) await replaced.makeRoom?.();
   return remaining;
 }
 

@@ -254,7 +254,7 @@ export class Run<T> {
     const { coordinator } = this.context;
     const starting = coordinator.name(this.databases, plan);
     const { id, decider } = starting instanceof Promise ? await starting : starting;
-    const { participants, deadlocks, lateCommits } = coordinator;
+    const { participants, deadlocks, catchUp } = coordinator;
     const idleMs = Math.ceil(Math.max(1, deadlineMs - performance.now()));
     // Giving up a wait for a row lock breaks a deadlock, but fails the attempt. So we do that only if the run may
     // retry.
@@ -268,7 +268,7 @@ export class Run<T> {
       const text = `${tx.id} has committed, but an ORM's hook has failed: ${messageOf(err)}; ${HOOK_ADVICE}`;
       this.log("error", { tx: tx.id, err }, text);
     };
-    const options = { id, decider, participants, limits, contender, deadlocks, lateCommits, interrupt, onHookError };
+    const options = { id, decider, participants, limits, contender, deadlocks, catchUp, interrupt, onHookError };
     const tx = (progress.tx = new Transaction(this.job, options));
     let value: T;
     const timer = startTimer(idleMs, () => interrupt(new TimeLimit()));

@@ -18,9 +18,9 @@ import { type ParticipantRisk, refusalOf } from "../participants/risks.ts";
 import { isLockRefusal, isTemporary, Yielded } from "../participants/temporary.ts";
 import { deferred } from "../tasks.ts";
 import { ended, HOOK_ADVICE, type Waiting } from "./aborted.ts";
+import type { CatchUp } from "./catch-up.ts";
 import type { Contender } from "./contender.ts";
 import type { DeadlockDetector } from "./deadlocks.ts";
-import type { LateCommits } from "./late-commits.ts";
 import { Waits } from "./waits.ts";
 
 type JobOrm = Job<unknown>["orms"][number];
@@ -105,7 +105,7 @@ export interface AttemptOptions extends Naming {
   readonly limits: BranchLimits;
   readonly contender: Contender;
   readonly deadlocks: DeadlockDetector;
-  readonly lateCommits: LateCommits;
+  readonly catchUp: CatchUp;
   /** Stops waiting for the work, and fails the attempt. Only the first call counts, and only before the prepares. */
   readonly interrupt: (reason: unknown) => void;
   /** Logs the error of an ORM's own after-commit hook. */
@@ -270,9 +270,13 @@ export class Transaction<T = unknown> {
     return call;
   }
 
-  /** Waits until the transactions that are already decided have committed in a database. @throws ParticipantError */
-  catchUp(name: string): Promise<void> {
-    return this.options.lateCommits.waitAt(name, this);
+  /**
+   * Waits until a database has the commits that this attempt's other databases have. Returns no promise if no wait is
+   * needed.
+   * @throws ParticipantError
+   */
+  catchUp(name: string): Promise<void> | undefined {
+    return this.options.catchUp.at(name, this);
   }
 
   checkOpen(): void {
@@ -331,9 +335,8 @@ export class Transaction<T = unknown> {
     this.checkOpen();
     this.branches.delete(name);
     readOnly.push(branch);
-    // The branch keeps its locks, which may guard the later databases. The last has none after it, so its branch can
-    // free its place in a pooler.
-    if (name === this.decider) await branch.settle("aborted");
+    // The read-only branch stays open, because its locks may guard what the run has written in the other databases.
+    if (name === this.decider) await branch.makeRoom?.();
     return this.branch(name, type).catch((error: unknown) => {
       throw hasCause(error, "ER_XAER_DUPID") ? new ParticipantError(name, READ_ONLY_SESSION, error) : error;
     });

@@ -37,7 +37,7 @@ interface Attempt extends Readonly<Record<"isClosed" | "hasAborted" | "isOver" |
   readonly waits: Waits;
   readonly decided: { readonly promise: Promise<void> };
   addBranch(database: Database, link: Link): DatabaseBranch;
-  catchUp(name: string): Promise<void>;
+  catchUp(name: string): Promise<void> | undefined;
   noteFailure(name: string, error: unknown, waitedMs: number): void;
   onThrown(error: unknown): void;
   interrupt(reason: unknown): void;
@@ -76,9 +76,12 @@ export class Enlistment implements WrapperOwner {
   private queries = 0;
   /** The number of the application's open streams. Each row that they deliver may come with a lock. */
   private streams = 0;
-  /** Whether a later database has answered a statement since this one last began to catch up (see late-commits.ts). */
+  /**
+   * Whether the run may have taken a lock in another database since its last statement here. The next statement then
+   * has to wait until this database has the commits of that lock's previous holders (see catch-up.ts).
+   */
   private mayBeBehind = false;
-  /** While it is set, statements are held back. It resolves to the error that has failed the attempt, if any. */
+  /** The running wait, during which statements are held back. If the wait fails, it resolves to the error. */
   private catchingUp: Promise<Error | undefined> | undefined;
   /** The `SET TRANSACTION` statements that the ORM has sent before its `BEGIN`. */
   private preamble = "";
@@ -245,14 +248,15 @@ export class Enlistment implements WrapperOwner {
     return tx.decided.promise;
   }
 
-  /** Returns what the next statement has to wait for, if the run may have taken a lock in a later database. */
+  /** Returns what the next statement has to wait for, if the run may have taken a lock in another database. */
   private catchUp(): Promise<Error | undefined> | undefined {
     const { tx } = this;
-    const hasLaterStream = tx.enlistments.findLastIndex(({ streams }) => streams > 0) > tx.enlistments.indexOf(this);
-    if (!this.mayBeBehind && !hasLaterStream) return this.catchingUp;
+    const isNeeded = this.mayBeBehind || tx.enlistments.some((other) => other !== this && other.streams > 0);
     this.mayBeBehind = false;
-    // Wait for the previous one too, so that the statements keep their order.
-    const catchingUp = Promise.all([this.catchingUp, tx.catchUp(this.name)]).then(
+    const waiting = isNeeded ? tx.catchUp(this.name) : undefined;
+    if (waiting === undefined) return this.catchingUp;
+    // The previous wait must have ended too, so that the statements keep their order.
+    const catchingUp = Promise.all([this.catchingUp, waiting]).then(
       ([failure]) => failure,
       (error: unknown) => (this.onError(error), this.failWith(error)),
     );
@@ -270,10 +274,7 @@ export class Enlistment implements WrapperOwner {
     return (error, result) => {
       if (isStream) this.streams--;
       else this.queries--;
-      for (const earlier of tx.enlistments) {
-        if (earlier === this) break;
-        earlier.mayBeBehind = true;
-      }
+      for (const other of tx.enlistments) other.mayBeBehind ||= other !== this;
       tx.waits.end(branch);
       branch.onResult(error, result);
       if (error && !tx.isClosed) tx.noteFailure(name, error, performance.now() - startMs);

@@ -85,6 +85,11 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
    * that is possible and the branch's own connection has not ruled it out. Call it after the rollback.
    */
   askEarlyCommit: (() => Promise<boolean>) | undefined;
+  /**
+   * Asks the server whether it has a table without transactions, in which the branch may have left writes behind. It is
+   * set until our own rollback has settled that. So it remains after a deadlock or a lost connection.
+   */
+  askKeptWrites: (() => Promise<boolean>) | undefined;
   /** Is called once when the branch no longer needs its connection. */
   onEnd: (() => void) | undefined;
   protected readonly options: Options;
@@ -144,6 +149,12 @@ export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptio
    * need this.
    */
   waitFor?(sessions: readonly string[]): Promise<boolean>;
+
+  /**
+   * Is called on a read-only branch before a second one begins beside it to store the commit decision. It ends this
+   * branch if the second would otherwise compete with it for a pooler's connections, and if no lock is lost by that.
+   */
+  makeRoom?(): Promise<void>;
 
   /**
    * Writes to one of our tables, after the application's last statement.

@@ -1,6 +1,6 @@
 /**
- * The last database in `participants` commits first, and frees its locks before the others have committed. These tests
- * check that the next holder of such a lock still sees what the previous holder has written in the other databases.
+ * A transaction's databases commit one after another, so some free their locks before the others have committed. These
+ * tests check that a lock's next holder still sees what the previous holder has written in the other databases.
  */
 
 import assert from "node:assert/strict";
@@ -9,13 +9,16 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { atEnd } from "@quorate/testkit/cleanup";
 import { PgBouncer } from "@quorate/testkit/peers/pgbouncer";
+import mysql from "mysql2";
 
 import type { DistributedTransaction } from "../client/index.ts";
 import { PooledClient, query } from "../enlist/pools.fixture.ts";
 import { collecting } from "../services.fixture.ts";
 import { DatabaseBranch } from "./database-branch.ts";
+import { MariaDbParticipant } from "./mariadb.ts";
 import { addresses, created, SERVERS, urlOf } from "./databases.fixture.ts";
 import { withPassword } from "./participant.ts";
+import { PostgresBranch } from "./postgres-branch.ts";
 import { PostgresParticipant } from "./postgres.ts";
 
 type Name = keyof typeof addresses;
@@ -39,6 +42,15 @@ async function throughPgBouncer(t: TestContext): Promise<string> {
   atEnd(t, () => bouncer.remove());
   await bouncer.start(2);
   return withPassword(urlOf("postgres", "a", bouncer.url), SERVERS.postgres.password);
+}
+
+/** Delays the commits of prepared branches, so that a count that does not wait for them is sure to miss their rows. */
+function delayCommits(t: TestContext, counted: Promise<unknown>): void {
+  const settle = Reflect.get(DatabaseBranch.prototype, "settle");
+  t.mock.method(DatabaseBranch.prototype, "settle", async function (this: DatabaseBranch, outcome: "committed") {
+    if (this["isPrepared"]) await Promise.race([counted, sleep(500)]);
+    return settle.call(this, outcome);
+  });
 }
 
 const COUNTS = {
@@ -76,12 +88,7 @@ for (const [orders, stock, lock, way, isPooled = false] of [
     await seller.run((tx) => query(tx, stock, `INSERT INTO items VALUES (${id}, 1)`), PATIENT);
     const product = `SELECT * FROM items WHERE id = ${id}`;
     const [locked, counted] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
-    const settle = Reflect.get(DatabaseBranch.prototype, "settle");
-    t.mock.method(DatabaseBranch.prototype, "settle", async function (this: DatabaseBranch, outcome: "committed") {
-      // The order's commit is late. A count that does not wait for it has all the time that it needs to miss it.
-      if (this["isPrepared"]) await Promise.race([counted.promise, sleep(500)]);
-      return settle.call(this, outcome);
-    });
+    delayCommits(t, counted.promise);
     const selling = seller.run(async (tx) => {
       await query(tx, stock, `${product} ${lock}`);
       locked.resolve();
@@ -96,7 +103,98 @@ for (const [orders, stock, lock, way, isPooled = false] of [
   });
 }
 
-test("a statement that is held back is never sent if its run ends meanwhile, or if the question fails", async (t) => {
+for (const [stock, share, lock, isPooled] of [
+  ["m", "SELECT * FROM items LOCK IN SHARE MODE", "SELECT * FROM items FOR UPDATE", false],
+  ["a", "SELECT pg_advisory_xact_lock(1)", "SELECT pg_advisory_xact_lock(1)", false],
+  ["a", "LOCK items IN SHARE MODE", "LOCK items", true],
+] as const) {
+  test(`${share} guards an earlier database, although its branch is read-only and last`, async (t) => {
+    const urls = isPooled ? { ...addresses, a: await throughPgBouncer(t) } : addresses;
+    const [seller, cleaner] = [open(t, ["b", stock], urls), open(t, ["b", stock])];
+    await cleaner.run((tx) => query(tx, stock, `INSERT INTO items VALUES (${++lastId}, 1)`), PATIENT);
+    const prepare = Reflect.get(PostgresBranch.prototype, "prepare");
+    for (const key of [undefined, `order ${lastId}`]) {
+      const [locked, counted, id] = [Promise.withResolvers<void>(), Promise.withResolvers<void>(), ++lastId];
+      const slow = t.mock.method(PostgresBranch.prototype, "prepare", async function (this: PostgresBranch) {
+        await Promise.race([counted.promise, sleep(500)]);
+        return prepare.call(this);
+      });
+      const sell = async (tx: DistributedTransaction): Promise<void> => {
+        await query(tx, stock, share);
+        locked.resolve();
+        await query(tx, "b", `INSERT INTO items VALUES (${id}, 1)`);
+      };
+      const selling = seller.run(sell, { ...PATIENT, key, with: { [stock]: { accessMode: "read only" } } });
+      await locked.promise;
+      const cleaning = cleaner.run(async (tx) => {
+        await query(tx, stock, lock);
+        return COUNTS.query(tx, "b", `SELECT * FROM items WHERE id = ${id}`).finally(counted.resolve);
+      }, PATIENT);
+      assert.equal((await Promise.all([cleaning, selling]))[0], 1);
+      slow.mock.restore();
+    }
+  });
+}
+
+test("read-only last branches without locks leave room in a shared pooler for storing the decision", async (t) => {
+  const client = open(t, ["b", "a"], { ...addresses, a: await throughPgBouncer(t) });
+  await client.run(async () => {}, PATIENT);
+  const [isFull, options] = [Promise.withResolvers<void>(), { with: { a: { accessMode: "read only" } } } as const];
+  let running = 0;
+  const work = async (tx: DistributedTransaction): Promise<void> => {
+    await query(tx, "b", `INSERT INTO items VALUES (${++lastId}, 1)`);
+    await query(tx, "a", "SELECT * FROM items");
+    if (++running === 2) isFull.resolve();
+    await isFull.promise;
+  };
+  await Promise.all([client.run(work, { ...PATIENT, ...options }), client.run(work, { ...PATIENT, ...options })]);
+});
+
+test("a lock in the first of three databases guards the second, even if that one's commit fails", async (t) => {
+  const [client, id] = [open(t, ["a", "b", "m"]), ++lastId];
+  const settle = Reflect.get(DatabaseBranch.prototype, "settle");
+  t.mock.method(DatabaseBranch.prototype, "settle", function (this: DatabaseBranch, outcome: "committed") {
+    return this.participant === "b" && this["isPrepared"] ? Promise.reject(new Error()) : settle.call(this, outcome);
+  });
+  const recovery = t.mock.method(PostgresParticipant.prototype, "settle", async () => {});
+  await client.run(async (tx) => {
+    for (const name of ["a", "b"]) await query(tx, name, `INSERT INTO items VALUES (${id}, 1)`);
+  }, PATIENT);
+  const count = async (tx: DistributedTransaction): Promise<number> => {
+    await query(tx, "a", `SELECT * FROM items WHERE id = ${id} FOR UPDATE`);
+    const counting = COUNTS.query(tx, "b", `SELECT * FROM items WHERE id = ${id}`);
+    await Promise.race([counting, sleep(500)]);
+    recovery.mock.restore();
+    return counting;
+  };
+  // This run leaves out the database that has decided the other one.
+  assert.equal(await client.run(count, { ...PATIENT, using: ["a", "b"] }), 1);
+});
+
+test("each row of an open stream may bring a lock, so statements in an earlier database wait meanwhile", async (t) => {
+  const client = open(t, ["a", "m"]);
+  await client.run(async () => {}, PATIENT);
+  t.mock.method(PostgresParticipant.prototype, "inDoubt", () => Promise.reject(new Error("asked")));
+  const work = async (tx: DistributedTransaction): Promise<void> => {
+    const rows = Reflect.get(tx, "m").connection.query("SELECT 1").stream().toArray();
+    await Promise.all([query(tx, "a", "SELECT 1"), rows]);
+  };
+  await assert.rejects(client.run(work, PATIENT), /asked/);
+});
+
+test("the wait asks MariaDB or MySQL for commits in one round trip", async (t) => {
+  const participant = new MariaDbParticipant({ name: "m", url: addresses.m, password: undefined, connections: 1 });
+  t.after(() => participant.close());
+  const { mock } = t.mock.method(Object.getPrototypeOf(mysql.Connection.prototype), "query");
+  for (const ask of [() => participant.committedQuickly(["q.l.1.1"]), () => participant.inDoubt()]) {
+    await participant.rows("DO 0");
+    mock.resetCalls();
+    await ask();
+    assert.match(JSON.stringify(mock.calls[0]!.arguments[0]), /branches|XA RECOVER/);
+  }
+});
+
+test("a statement that is held back is never sent if its run ends meanwhile, or if the wait fails", async (t) => {
   const [client, id] = [open(t, ["a", "m"]), ++lastId];
   await client.run(async () => {}, PATIENT);
   for (const isCancelled of [true, false]) {
@@ -118,7 +216,7 @@ test("a statement that is held back is never sent if its run ends meanwhile, or 
   assert.deepEqual(await client.run((tx) => query(tx, "a", `SELECT * FROM items WHERE id = ${id}`), PATIENT), []);
 });
 
-test("a run that uses its databases in their order waits for no question", async (t) => {
+test("a run that uses its two databases in their order waits for nothing", async (t) => {
   const client = open(t, ["a", "m"]);
   await client.run(async () => {}, PATIENT);
   t.mock.method(PostgresParticipant.prototype, "inDoubt", () => Promise.reject(new Error("asked")));

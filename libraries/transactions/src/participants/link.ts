@@ -123,9 +123,9 @@ export class Link {
   }
 
   /**
-   * Keeps `mysql2` from sending further commands until `hold` calls back. A stream of that driver cannot be created
-   * without joining its queue, so we put a statement in front of it, and leave that statement's answer unread. After a
-   * refusal, only closing the connection keeps the stream from being sent.
+   * Holds back a stream of `mysql2` until `hold` calls back. The driver queues a stream's query as soon as the stream is
+   * created. So we queue an empty statement in front of it, and pause the connection before that statement's answer is
+   * read. If `hold` refuses the stream, we close the connection, because nothing else can unqueue its query.
    */
   stall(hold: (send: (refusal: Error | undefined) => void) => void): void {
     const { real } = this;

@@ -46,7 +46,7 @@ const IN_TRANSACTION = 1;
 /** Each branch holds a user lock that is named after its session, so that others can wait for it. */
 const OWN_LOCK = "concat('quorate ', connection_id())";
 
-/** The keys of witness rows begin with this, so that those which were committed early form one range. */
+/** The prefix of the witness rows' keys. With it, one range scan finds all rows that were committed early. */
 export const WITNESS = "early.";
 /** The warning with which a rollback reports changes that it could not undo. */
 const INCOMPLETE_ROLLBACK = "1196";
@@ -74,8 +74,10 @@ interface MariaDbBranchOptions extends BranchOptions, MariaDbSession {
   /** Reads, on another connection, whether a row of our table `branches` is committed. */
   readonly hasRow: (branch: string) => Promise<boolean>;
   readonly waits: WaitReader;
-  /** Is called when a rollback has shown that a table of another engine than InnoDB has appeared. */
+  /** Is called when a rollback has reported a write to a table that does not use InnoDB. */
   readonly onOtherEngine: () => void;
+  /** Reads, on another connection, whether the database has such a table. */
+  readonly hasOtherEngine: () => Promise<boolean>;
 }
 
 export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
@@ -131,6 +133,7 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
     const { witness, options } = this;
     this.isUsed = true;
     if (witness !== undefined) this.askEarlyCommit ??= () => options.hasRow(witness);
+    if (this.failure === undefined) this.askKeptWrites = options.hasOtherEngine;
     return this.failure;
   }
 
@@ -301,6 +304,8 @@ export class MariaDbBranch extends DatabaseBranch<MariaDbBranchOptions> {
       this.hasKeptWrites = true;
       this.options.onOtherEngine();
     }
+    // After a deadlock, the server has already rolled back by itself, and so our rollback had nothing to warn about.
+    if (this.failure === undefined) this.askKeptWrites = undefined;
     await link.send(this.restore);
   }
 

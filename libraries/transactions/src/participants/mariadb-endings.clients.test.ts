@@ -7,6 +7,7 @@ import { until } from "@quorate/testkit/wait";
 import mysql from "mysql2/promise";
 
 import { Administration } from "../administration.ts";
+import type { DistributedTransaction } from "../client/index.ts";
 import { addressOf, PooledClient, query, send, type Stock } from "../enlist/pools.fixture.ts";
 import { newId, newTx } from "../observer.fixture.ts";
 import { collecting } from "../services.fixture.ts";
@@ -239,6 +240,34 @@ for (const [kind, own] of Object.entries({ "an ordinary": LOG, "an XA": NO_LOG, 
     assert.equal((await rows("SELECT * FROM late")).length, 1);
     await assert.rejects(abort("SELECT 1"), { outcome: "never", message: /the table late is a table of MyISAM/ });
   });
+
+for (const [kind, own] of Object.entries({ "an ordinary": LOG, "an XA": NO_LOG }))
+  for (const event of ["a deadlock", "a lost connection"])
+    test(`${event} in ${kind} transaction hides no write to a MyISAM table, and causes no retry`, async (t) => {
+      await use(...own);
+      const client = new PooledClient({ stock: addressOf(server) });
+      t.after(() => client.close());
+      await client.run((tx) => query(tx, "stock", "INSERT INTO items VALUES ('a', 0), ('b', 0)"), PATIENT);
+      await admin.query("CREATE TABLE late (id int) ENGINE=MyISAM");
+      t.after(() => admin.query("DROP TABLE late"));
+      let [attempts, locked] = [0, 0];
+      const run = (first: string, second: string) => {
+        const work = async (tx: DistributedTransaction): Promise<void> => {
+          attempts++;
+          await query(tx, "stock", "INSERT INTO late VALUES (1)");
+          await query(tx, "stock", `UPDATE items SET count = 1 WHERE name = '${first}'`);
+          locked++;
+          await until("both rows are locked", () => locked >= 2);
+          if (event === "a deadlock") await query(tx, "stock", `UPDATE items SET count = 1 WHERE name = '${second}'`);
+          else if (first === "a") await query(tx, "stock", "KILL connection_id()");
+        };
+        return client.run(work, { ...PATIENT, retry: true });
+      };
+      const runs = [run("a", "b"), run("b", "a")];
+      await Promise.allSettled(runs);
+      await assert.rejects(Promise.all(runs), { outcome: "unknown", message: /InnoDB/ });
+      assert.deepEqual([attempts, (await rows("SELECT * FROM late")).length], [2, 2]);
+    });
 
 test("with a binary log, a run leaves only its decision, and may be read-only", async () => {
   await use(...LOG);

@@ -217,9 +217,21 @@ export class MariaDbParticipant implements Participant, Database {
     throw new ParticipantError(this.name, reason);
   }
 
-  async committed(txs: readonly TxId[]): Promise<ReadonlySet<TxId>> {
+  committed(txs: readonly TxId[]): Promise<ReadonlySet<TxId>> {
+    return this.withMarkers(txs, "quickRows");
+  }
+
+  /**
+   * Works like {@link committed}, but takes only one round trip, because a run waits for it while it holds locks. If
+   * the server's default isolation level is `READ UNCOMMITTED`, the result may include branches that are only prepared.
+   */
+  committedQuickly(txs: readonly TxId[]): Promise<ReadonlySet<TxId>> {
+    return this.withMarkers(txs, "plainRows");
+  }
+
+  private async withMarkers(txs: readonly TxId[], read: "quickRows" | "plainRows"): Promise<ReadonlySet<TxId>> {
     if (txs.length === 0) return new Set();
-    const rows = await this.quickRows<{ branch: string } & RowDataPacket>(
+    const rows = await this[read]<{ branch: string } & RowDataPacket>(
       `${LIMITED_SELECT} branch FROM ${this.branches} WHERE branch IN (?) AND state <> 'refused'`,
       [txs.map((tx) => branchId(tx, this.name))],
     );
@@ -268,7 +280,7 @@ export class MariaDbParticipant implements Participant, Database {
     throw new ParticipantError(this.name, reason);
   }
 
-  /** Returns some of the transactions of which a statement has committed a part here (see mariadb-branch.ts). */
+  /** Returns up to 100 transactions in which a statement such as `TRUNCATE` has committed this database's part. */
   async earlyCommits(): Promise<readonly TxId[]> {
     const text = `${LIMITED_SELECT} branch FROM ${this.branches} WHERE branch LIKE ? ORDER BY branch DESC LIMIT 100`;
     const rows = await this.quickRows(text, [`${WITNESS}%.${this.name}`]);
@@ -370,7 +382,8 @@ export class MariaDbParticipant implements Participant, Database {
       (await this.quickRows(`${LIMITED_SELECT} 1 FROM ${this.branches} WHERE branch = ?`, [branch])).length > 0;
     const onOtherEngine = (): void => void (this.isChecked = false);
     const options = { link, tx, participant, schema, limits, explain, cancelSession, hasRow, waits, onOtherEngine };
-    return new MariaDbBranch({ ...options, ...session });
+    const hasOtherEngine = async () => (await this.findOtherEngine()) !== undefined;
+    return new MariaDbBranch({ ...options, hasOtherEngine, ...session });
   }
 
   /** Begins a branch on a connection of our own. @throws ParticipantError */
@@ -439,11 +452,17 @@ export class MariaDbParticipant implements Participant, Database {
    * some rows of prepared transactions.
    */
   private async checkEngines(): Promise<void> {
-    const [other] = await this.rows<{ name: string; engine: string } & RowDataPacket>(OTHER_ENGINES);
-    this.isChecked = other === undefined;
+    const other = await this.findOtherEngine();
     if (other === undefined) return;
     const reason = `the table ${other.name} is a table of ${other.engine}, and only InnoDB keeps the locks and the rows of prepared transactions: convert it, or move it to another database`;
     throw new ParticipantError(this.name, reason);
+  }
+
+  /** Returns a table that does not use InnoDB. If there is one, later branches check again, and are refused. */
+  private async findOtherEngine(): Promise<Readonly<Record<"name" | "engine", string>> | undefined> {
+    const [other] = await this.rows<{ name: string; engine: string } & RowDataPacket>(OTHER_ENGINES);
+    this.isChecked = other === undefined;
+    return other;
   }
 
   /**
@@ -463,7 +482,7 @@ export class MariaDbParticipant implements Participant, Database {
   /** Lists the prepared branches of the whole server, not only of this database. */
   private async preparedBranches(): Promise<readonly PreparedRow[]> {
     try {
-      return await this.query<PreparedRow>([["XA RECOVER"]], ANSWER_MS);
+      return await this.plainRows<PreparedRow>("XA RECOVER", []);
     } catch (error) {
       // If the user lacks the privilege for `XA RECOVER`, MySQL reports that with this misleading error code.
       if (!hasCause(error, "ER_XAER_RMERR")) throw error;
@@ -482,6 +501,28 @@ export class MariaDbParticipant implements Participant, Database {
    */
   private quickRows<Row extends RowDataPacket>(text: string, values: readonly unknown[]): Promise<readonly Row[]> {
     return this.query<Row>([[text, values]], Math.min(this.queryMs, ANSWER_MS));
+  }
+
+  /**
+   * Runs a read with the session's default settings, so that its result arrives after one round trip. The check for a
+   * replica, which {@link query} explains, follows in the background.
+   * @throws ParticipantError, whose cause is the driver's error
+   */
+  private async plainRows<Row extends RowDataPacket>(
+    text: string,
+    values: readonly unknown[],
+  ): Promise<readonly Row[]> {
+    const connection = await this.connect().catch((error: unknown) => Promise.reject(this.explain(error)));
+    const timer = destroyAfter(socketOf(connection.connection), ANSWER_MS);
+    const rows = connection.query<Row[]>(text, [...values]);
+    void rows
+      .then(() => connection.query<RowDataPacket[]>(READ_ONLY))
+      .finally(() => clearTimeout(timer))
+      .then(
+        ([mode]) => (isReadOnly(mode) ? connection.destroy() : giveBack(connection, ANSWER_MS)),
+        () => connection.destroy(),
+      );
+    return (await rows.catch((error: unknown) => Promise.reject(this.explain(error))))[0];
   }
 
   /**

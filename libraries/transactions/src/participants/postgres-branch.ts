@@ -9,7 +9,7 @@ import { isServerError } from "./link.ts";
 import { codeOf, destroyAfter, ParticipantError, QUERY_MS } from "./participant.ts";
 import { cancelInPostgres } from "./postgres-cancel.ts";
 import { endingIn } from "./postgres-endings.ts";
-import { AS_LOGIN, BLOCKED, claimKey, TAKE_TICKET } from "./postgres-locks.ts";
+import { AS_LOGIN, BLOCKED, claimKey, GUARDING_LOCKS, TAKE_TICKET } from "./postgres-locks.ts";
 import { postgresRequest } from "./postgres-request.ts";
 import type { Risk } from "./risks.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
@@ -51,7 +51,12 @@ export interface PostgresSession {
   readonly risks: readonly Risk[];
 }
 
-export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSession> {
+interface PostgresBranchOptions extends BranchOptions, PostgresSession {
+  /** Whether our own connections come from the same pool of a pooler as the application's. */
+  readonly sharesPool: boolean;
+}
+
+export class PostgresBranch extends DatabaseBranch<PostgresBranchOptions> {
   /** The role that the session has after the prepare. */
   private role = "none";
   /** Whether the prepare or commit has succeeded without the acknowledgement of a synchronous standby. */
@@ -119,6 +124,10 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
     if (comment !== this.comment) await this.activeLink().send((this.comment = comment));
   }
 
+  override async makeRoom(): Promise<void> {
+    if (this.options.sharesPool && (await this.unlessFailed(GUARDING_LOCKS)).length === 0) await this.settle("aborted");
+  }
+
   async write(sql: string, values: readonly string[] = []): Promise<unknown> {
     const link = this.activeLink();
     this.hasWritten = true;
@@ -129,8 +138,9 @@ export class PostgresBranch extends DatabaseBranch<BranchOptions & PostgresSessi
   }
 
   /**
-   * Waits on this branch's own connection until all branches that are prepared now have ended. Each has inserted a
-   * marker row, and so holds a lock on that table. None of these statements takes the transaction's snapshot.
+   * Waits on this branch's own connection until all branches that are prepared now have ended. Each of them has
+   * inserted a marker row, so we only have to wait for a lock on the table of those rows. None of these statements
+   * takes the transaction's snapshot.
    */
   async waitForPrepared(): Promise<void> {
     const lock = `${AS_LOGIN}; LOCK TABLE quorate_tx.branches IN SHARE MODE`;

@@ -22,6 +22,14 @@ export const AS_LOGIN = "SET LOCAL role TO DEFAULT";
 export const TAKE_TICKET = "LOCK quorate_tx.identity IN EXCLUSIVE MODE";
 
 /**
+ * Lists this session's locks that may guard data in other databases. A read-only transaction cannot lock rows, so these
+ * are its advisory locks and its explicit table locks. The ticket does not count, because each database has its own.
+ */
+export const GUARDING_LOCKS: string = `${AS_LOGIN}; SELECT mode FROM pg_locks WHERE pid = pg_backend_pid() AND (
+  locktype = 'advisory' OR locktype = 'relation' AND mode NOT IN ('AccessShareLock', 'SIReadLock')
+  AND relation <> 'quorate_tx.identity'::regclass)`;
+
+/**
  * Returns the arguments that name a transaction's claim (see `ResourceBranch.claim`) as an advisory lock. The first
  * number spells "quor", and keeps our locks apart from the application's. Claims are shared locks, so two transactions
  * with the same hash never wait for each other.

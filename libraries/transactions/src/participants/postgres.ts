@@ -117,7 +117,7 @@ export class PostgresParticipant implements Participant, Database {
   private readonly admitted = new WeakMap<object, PostgresSession>();
   /** The roles whose prepared transactions our own user can end. */
   private readonly owners = new Set<string>();
-  /** Whether our own connections queue in a pooler behind the application's, which may all be waiting for locks. */
+  /** Whether our own connections come from the same pool of a pooler as the application's, which can use it all up. */
   sharesPool = false;
   private readonly warn: ParticipantOptions["warn"];
   private readonly onListed: ParticipantOptions["onListed"];
@@ -314,7 +314,8 @@ export class PostgresParticipant implements Participant, Database {
   branchOn(link: Link, tx: TxId, limits: BranchLimits): PostgresBranch {
     const explain = (error: unknown) => this.explain(error);
     const session = this.admitted.get(link.session)!;
-    return new PostgresBranch({ link, tx, participant: this.name, limits, explain, ...session });
+    const { name: participant, sharesPool } = this;
+    return new PostgresBranch({ link, tx, participant, limits, explain, sharesPool, ...session });
   }
 
   /** Begins a branch on a connection of our own. @throws ParticipantError */

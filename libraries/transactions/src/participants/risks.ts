@@ -1,6 +1,7 @@
 /**
  * What a database's settings, or its place among the participants, can get wrong. A run is refused in such a database,
- * unless the participant's entry names the risk in `accept`. Recovery never asks, because it only ends what has begun.
+ * unless the participant's entry names the risk in `accept`. Recovery ignores the risks, because it only finishes
+ * transactions that have already begun.
  */
 
 import { ParticipantError } from "./participant.ts";

@@ -10,9 +10,12 @@ import {
   type CommitDriver,
   DatabaseRecovery,
   Future,
+  LateCommits,
   MAX_TIMEOUT_MS,
   outcomeAt,
+  type PreparedList,
   type RecoveryOptions,
+  type Reply,
   type Resource,
   start,
   type Task,
@@ -25,12 +28,19 @@ import type { Bug } from "@quorate/lab";
 export interface Implementation {
   readonly DatabaseRecovery: typeof DatabaseRecovery;
   readonly Commit: typeof Commit;
+  readonly LateCommits: typeof LateCommits;
   readonly outcomeAt: typeof outcomeAt;
   /** Wraps a database, so that a bug can change the requests to it. */
   readonly resource: (database: Resource) => Resource;
 }
 
-const PRODUCTION: Implementation = { DatabaseRecovery, Commit, outcomeAt, resource: (database) => database };
+const PRODUCTION: Implementation = {
+  DatabaseRecovery,
+  Commit,
+  LateCommits,
+  outcomeAt,
+  resource: (database) => database,
+};
 
 /** Deletes old decisions from a database even if a branch may still need them (fixed in 9e65fc88). */
 class SweepsDecisions extends DatabaseRecovery {
@@ -81,6 +91,16 @@ class AddsTimeouts extends Commit {
 
   protected override deadlineOf(step: string): number {
     return this.timers.now() + (step === "resolve" ? 10_000 : 5000);
+  }
+}
+
+/** A planted bug: shares a listing of the prepared branches that was sent before the run took its lock. */
+class SharesRunningList extends LateCommits {
+  protected override nextList(name: string): Reply<PreparedList> {
+    let isRunning = this.latest.has(name);
+    const onEnd = (): void => void (isRunning = false);
+    this.latest.get(name)?.then(onEnd, onEnd);
+    return isRunning ? this.latest.get(name)! : super.nextList(name);
   }
 }
 
@@ -168,6 +188,12 @@ const PLANTED: readonly (Omit<Bug, "scenarios"> & { readonly code: Partial<Imple
     sentence: "recovery frees a dead client's locks without waiting for the deadline",
     breaks: ["liveness"],
     code: { resource: (database) => ({ ...database, isClaimed: () => Future.of(true) }) },
+  },
+  {
+    name: "shares-running-list",
+    sentence: "a run looks for late branches only after it has taken its lock",
+    breaks: ["guarding-locks"],
+    code: { LateCommits: SharesRunningList },
   },
   {
     name: "asks-by-name",

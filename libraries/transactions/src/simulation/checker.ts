@@ -10,6 +10,7 @@ import type { Run } from "./world.ts";
 export const GUARANTEES: readonly { readonly name: string; readonly sentence: string }[] = [
   { name: "atomic-commitment", sentence: "a transaction commits once at each of its participants, or at none" },
   { name: "true-outcome", sentence: "an outcome that a client or an operator receives is that of all branches" },
+  { name: "guarding-locks", sentence: "a lock's holder sees its previous holders' commits in the other databases" },
   { name: "time-limit", sentence: "a commit ends at most 5 s after its time limit" },
   { name: "no-errors", sentence: "clients and recovery fail only because of faults" },
 ];

@@ -27,10 +27,10 @@ export class ModelDatabase {
   forbidden: TxId | undefined;
   /** The branches that were ever committed or rolled back. After a failover, some of them may be prepared again. */
   readonly ended: Set<TxId> = new Set();
+  /** Number of crashes so far. Requests from a session that began before the last crash fail. */
+  crashes = 0;
   private readonly world: World;
   private readonly checker: Checker;
-  /** Number of crashes so far. Requests from a session that began before the last crash fail. */
-  private crashes = 0;
   private downUntilMs = 0;
   /** The transactions whose deciding session holds its claim. A crash ends all sessions. */
   private readonly claims = new Set<TxId>();
@@ -44,6 +44,11 @@ export class ModelDatabase {
 
   get prepared(): readonly TxId[] {
     return this.rows.select(({ state }) => state === "prepared");
+  }
+
+  /** Whether queries see a transaction's commit. */
+  hasCommitted(tx: TxId): boolean {
+    return isCommitted(this.rows.visible(tx));
   }
 
   crash(downMs: number): void {
@@ -62,7 +67,7 @@ export class ModelDatabase {
       rows.select(({ state, atMs }) => atMs < world.timeMs - ageMs && states.includes(state));
     return {
       inDoubt: () => read("in doubt", () => this.prepared),
-      committed: (txs) => read("committed", () => new Set(txs.filter((tx) => isCommitted(rows.visible(tx))))),
+      committed: (txs) => read("committed", () => new Set(txs.filter((tx) => this.hasCommitted(tx)))),
       isRefused: (tx) => read(`refused ${tx}`, () => rows.visible(tx)?.state === "refused"),
       isClaimed: (tx) =>
         read(`claimed ${tx}`, () => {

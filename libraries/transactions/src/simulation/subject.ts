@@ -13,7 +13,7 @@ import { TransactionWorkload } from "./workload.ts";
 
 export const subject: Subject<InstanceVocabulary, SimulatedInstance> = {
   name: "transactions",
-  version: 3,
+  version: 4,
   summary: "transactions across databases that lose replies, crash and fail over",
   parameters: {
     nodes: { summary: "number of instances that run recovery", fallback: 3, min: 1, max: 9, swarm: [1, 2, 3] },
@@ -37,6 +37,7 @@ export const subject: Subject<InstanceVocabulary, SimulatedInstance> = {
     { name: "recovery-aborted", text: "recovery rolls a branch back" },
     { name: "abandoned", text: "recovery sees that a deciding session has ended without a commit" },
     { name: "undecidable", text: "recovery reports a branch whose outcome it cannot find out" },
+    { name: "late-commit", text: "a run waits for a branch whose transaction has committed in another database" },
     { name: "swept", text: "old marker rows are removed" },
   ],
   bugs: BUGS,

@@ -13,6 +13,7 @@ import { Checker } from "./checker.ts";
 import { type Plan, SimulatedClient } from "./client.ts";
 import { ModelDatabase } from "./database.ts";
 import type { InstanceVocabulary, Models, SimulatedInstance } from "./instance.ts";
+import { LockHolders } from "./lock-holders.ts";
 import { DATABASES, ledgerOf, ORIGIN_MS, type Run, World } from "./world.ts";
 
 /**
@@ -32,6 +33,7 @@ export class TransactionWorkload implements Workload<InstanceVocabulary, Simulat
   /** The names of the transactions whose outcomes clients can ask for. */
   private readonly names: TxId[] = [];
   private readonly clients: SimulatedClient[] = [];
+  private readonly lockHolders: LockHolders;
   private nextMs = 0;
   /** Whether a transaction has committed after the faults. */
   private hasServed = false;
@@ -53,6 +55,7 @@ export class TransactionWorkload implements Workload<InstanceVocabulary, Simulat
     this.checker = checker;
     this.pauseMs = settings["pauseMs"]!;
     this.models = { world, checker, databases, code: codeWith(bug) };
+    this.lockHolders = new LockHolders(this.models);
   }
 
   ask(op: number, random: Random): undefined {
@@ -62,7 +65,9 @@ export class TransactionWorkload implements Workload<InstanceVocabulary, Simulat
     world.random = random;
     if (world.fault(5)) run.after(random.below(40), () => this.injectFaults());
     if (world.fault(4) && this.names.length > 0) this.inquire(op);
-    start(this.transact(this.plan(op)));
+    const plan = this.plan(op);
+    start(this.transact(plan));
+    if (world.fault(3)) this.takeLocks(plan.decidedBy);
   }
 
   /** The checker reports its violations by itself, so there is nothing to check after a step. */
@@ -118,6 +123,14 @@ export class TransactionWorkload implements Workload<InstanceVocabulary, Simulat
     if (!(yield* client.transact(plan))) return;
     this.view.settle({ type: "served" });
     this.hasServed ||= !hasFaults;
+  }
+
+  /** Lets a few runs take a lock in a database, at about the time when a new transaction commits there. */
+  private takeLocks(name: string): void {
+    const { databases } = this.models;
+    const [locked, read] = [databases.get(name)!, databases.get(DATABASES.find((other) => other !== name)!)!];
+    for (let count = 0; count < 3; count++)
+      this.run.after(this.world.random.below(50), () => void start(this.lockHolders.lockAndRead(locked, read)));
   }
 
   private inquire(op: number): void {

@@ -9,7 +9,7 @@
  * the decision.
  *
  * The other databases then commit from the last to the first, like nested transactions. So a lock in one database is
- * held until the later ones have committed, and can guard their data too.
+ * held until the later ones have committed, and can guard their data too. late-commits.ts covers the other cases.
  *
  * If the decider's answer is lost or is an error, the client looks for that row. If there is none, it inserts a row
  * with the same name that refuses the transaction. This is the last agent optimization of Samaras et al., _Two-phase

@@ -3,6 +3,7 @@ export { outcomeAt, resolveOutcome } from "./decider.ts";
 export { inspectDatabases, resolveAtDatabases } from "./inspection/database-inspection.ts";
 export { inspectAtDecider } from "./inspection/decider-inspection.ts";
 export { forgetHeuristics, withHeuristics } from "./inspection/heuristic-outcomes.ts";
+export { LateCommits, type PreparedList } from "./late-commits.ts";
 export type { Listing, TxView } from "./inspection/views.ts";
 export {
   branchId,
