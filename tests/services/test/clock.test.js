@@ -223,6 +223,21 @@ for (const [source, setup] of [
     }, setup));
 }
 
+// TypeORM writes these defaults for CURRENT_TIMESTAMP(6), LOCALTIMESTAMP and CURRENT_DATE.
+const TYPEORM = `CREATE TABLE jobs (a timestamptz DEFAULT ('now'::text)::timestamp(6) with time zone,
+  b timestamp DEFAULT ('now'::text)::timestamp without time zone, c date DEFAULT ('now'::text)::date, d text DEFAULT 'now')`;
+
+for (const [source, setup] of [
+  ["a setup text", TYPEORM],
+  ["a setup function", (own) => real(TYPEORM, own)],
+]) {
+  test(`the column defaults that TypeORM writes are virtual in ${source}`, () =>
+    run(async ({ postgres }) => {
+      const insert = "INSERT INTO jobs DEFAULT VALUES RETURNING a = now() AND b = now() AND c = now()::date AS ok, d";
+      assert.deepEqual(await postgres.query(insert), [{ ok: true, d: "now" }]);
+    }, setup));
+}
+
 test("an object that cannot be made to follow the clock is refused by name", async () => {
   const setup = (own) => real("CREATE MATERIALIZED VIEW due AS SELECT CURRENT_DATE AS day", own);
   await assert.rejects(

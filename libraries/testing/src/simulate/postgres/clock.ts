@@ -81,7 +81,7 @@ const KEYWORDS = Object.entries(TIME_KEYWORDS).map(
  * keywords the defaults of columns, so after each change to the schema we replace them there. We work on the server's
  * own rendering of a default, in which a word in capitals and outside of quotes is always a keyword. A precision, as in
  * `CURRENT_TIMESTAMP(3)`, ends up as that of the cast. The replica role keeps our `ALTER TABLE` from firing the trigger
- * again.
+ * again. TypeORM writes casts such as `('now'::text)::date` for the keywords, so we first turn those back into one.
  */
 const DEFAULTS = `
   CREATE FUNCTION quorate_replace_defaults() RETURNS event_trigger LANGUAGE plpgsql
@@ -92,11 +92,13 @@ const DEFAULTS = `
       SELECT format('ALTER TABLE ONLY %s ALTER %I SET DEFAULT %s', adrelid::regclass, attname,
         string_agg(coalesce('now()::' || type, token[1]), '' ORDER BY position))
       FROM pg_attrdef JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum),
-        regexp_matches(pg_get_expr(adbin, adrelid), $re$'[^']*'|"[^"]*"|[[:alnum:]_]+|.$re$, 'g')
+        regexp_replace(pg_get_expr(adbin, adrelid), $re$[(]'now'::text[)](?=::(date|time))$re$, 'CURRENT_TIMESTAMP', 'g')
+          AS expression,
+        regexp_matches(expression, $re$'[^']*'|"[^"]*"|[[:alnum:]_]+|.$re$, 'g')
           WITH ORDINALITY AS tokens (token, position)
         LEFT JOIN (VALUES ('CURRENT_TIMESTAMP', 'timestamptz'), ('LOCALTIMESTAMP', 'timestamp'), ('CURRENT_DATE', 'date'),
           ('CURRENT_TIME', 'timetz'), ('LOCALTIME', 'time')) AS keywords (keyword, type) ON keyword = token[1]
-      WHERE adbin::text LIKE '%SQLVALUEFUNCTION%' GROUP BY adrelid, attname HAVING count(type) > 0
+      WHERE adbin::text ~ 'SQLVALUEFUNCTION|COERCEVIAIO' GROUP BY adrelid, attname HAVING count(type) > 0
     LOOP EXECUTE command; END LOOP;
   END $$;
   CREATE EVENT TRIGGER quorate_replace_defaults ON ddl_command_end EXECUTE FUNCTION quorate_replace_defaults()`;

@@ -1,7 +1,7 @@
 /**
  * Lets `CURRENT_TIMESTAMP` and its like follow virtual time in the schema that a `setup` function has created. Its
- * migrations reach the server without passing `time-keywords.ts`, so afterwards we define each object again that has
- * such a keyword.
+ * migrations reach the server without passing `time-keywords.ts`, so afterwards we redefine each object that
+ * contains such a keyword.
  */
 
 import { QuorateError } from "@quorate/calls";

@@ -27,11 +27,49 @@ test("strings, comments and names that look like a keyword stay as they are", ()
 });
 
 test("an alias without AS stays as it is, but an expression after DISTINCT ON does not", () => {
-  for (const operand of ["1", "'a'", '"b"', "count(*)", "c[1]"]) {
+  for (const operand of [
+    "1",
+    "'a'",
+    '"b"',
+    "count(*)",
+    "c[1]",
+    "day",
+    "t.day",
+    "1, day",
+    "DISTINCT day",
+    "a + b",
+    "a::date",
+  ]) {
     const sql = `SELECT ${operand} current_date`;
     assert.equal(withVirtualTime(sql), sql);
   }
   assert.equal(withVirtualTime("SELECT DISTINCT ON (a1) current_date"), 'SELECT DISTINCT ON (a1) "current_date"()');
+});
+
+test("a keyword is no alias where the word before it begins an expression", () => {
+  for (const start of [
+    "SELECT",
+    "SELECT DISTINCT",
+    "SELECT ALL",
+    "SELECT 1, NOT",
+    "SELECT CASE",
+    "SELECT * FROM",
+    "SELECT WHERE",
+    "RETURNING",
+    "x = (SELECT",
+    "SELECT a = CASE WHEN",
+    "SELECT a BETWEEN",
+    "SELECT a, b AND",
+    "PERFORM",
+    "DEFAULT",
+  ])
+    assert.equal(withVirtualTime(`${start} current_date`), `${start} "current_date"()`);
+});
+
+test("the casts that TypeORM writes for the keywords become now(), but other strings do not", () => {
+  assert.equal(withVirtualTime("DEFAULT ('now'::text)::timestamp(6)"), "DEFAULT (now())::timestamp(6)");
+  for (const sql of ["SELECT ('now'::text)::varchar", "SELECT 'now'::text", "SELECT $$('now'::text)::date$$"])
+    assert.equal(withVirtualTime(sql), sql);
 });
 
 test("the bodies of functions, DO blocks and EXECUTE are SQL too, unless they are in another language", () => {
