@@ -35,6 +35,21 @@ test("close waits for a busy subscriber whose connections are open, even if it c
   assert.deepEqual([inbox, logger.all], [["late"], []]);
 });
 
+test("close waits for a busy subscriber that has counted as failed since before the call", async (t) => {
+  const [logger, inbox] = [new Warnings(), [] as unknown[]];
+  const publisher = await member(t, "publisher", { pruneAfterMs: 600_000, logger });
+  const subscriber = await member(t, "subscriber", { pruneAfterMs: 600_000, seeds: [publisher.address] });
+  subscriber.subscribe("news", (message) => inbox.push(message));
+  await until(() => publisher.members.length === 2);
+  let isBusy = true;
+  dropMessages(t, () => isBusy);
+  publisher.publish("news", "late");
+  await until("the subscriber counts as failed", () => publisher.members.length === 1, 60_000);
+  isBusy = false;
+  await publisher.close();
+  assert.deepEqual([inbox, logger.all], [["late"], []]);
+});
+
 test("close warns if the member that should take its messages over has crashed", async (t) => {
   const logger = new Warnings();
   const a = await member(t, "a", { logger });

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { test } from "node:test";
@@ -380,4 +381,19 @@ test("invalid options are rejected, and without a secret all addresses are on th
   await assert.rejects(Mesh.join({ name: "a", seeds: ["a:b"] }), /a seed must be host:port/);
   const misspelled = { name: "a", seed: "x" };
   await assert.rejects(Mesh.join(misspelled), /seed is not an option/);
+});
+
+test("a member that stops by itself makes its program end with a failure, unless the program has reacted", async () => {
+  const statusOf = async (reaction: string) => {
+    const program = `
+      import { Mesh } from ${JSON.stringify(import.meta.resolve("./mesh.js"))};
+      const mesh = await Mesh.join({ name: "a", listen: "127.0.0.1:0" });
+      mesh.member.fail(new Error("the disk has failed"));
+      ${reaction}`;
+    return (
+      await once(spawn(process.execPath, ["--input-type=module", "-e", program], { stdio: "ignore" }), "exit")
+    )[0];
+  };
+  const reactions = ["", "mesh.on('error', () => {})", "mesh.close()", "setTimeout(() => mesh.close(), 50)"];
+  assert.deepEqual(await Promise.all(reactions.map(statusOf)), [1, 0, 0, 0]);
 });

@@ -6,6 +6,7 @@ import {
   checkCall,
   type CloseOptions,
   closeTimeout,
+  FatalReporter,
   notify,
   QuorateError,
   waitFor,
@@ -76,7 +77,8 @@ export interface MeshEvents {
   pruned: [];
   /**
    * The member has stopped because its disk has failed. The error is then a QuorateError `storage`. It also goes to the
-   * `logger`, and is never thrown.
+   * `logger`, and is never thrown. Without a listener, a program that runs out of work and has not closed the member
+   * ends with the status 1.
    */
   error: [error: Error];
 }
@@ -96,7 +98,7 @@ const REPLICATE_MS = 10_000;
 const CLOSE_MS = 60_000;
 /** A closing member keeps this much of its time, but at most a fifth, for saying goodbye. */
 const GOODBYE_MS = 1000;
-/** How long the goodbye may take after a handover that has left time for it. */
+/** If the handover has ended in time, a closing member may spend this long on saying goodbye. */
 const LONG_GOODBYE_MS = 4000;
 
 /**
@@ -116,6 +118,7 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
   private readonly member: LocalMember;
   private readonly settings: MeshSettings;
   private readonly topics: Topics;
+  private readonly fatal: FatalReporter;
   /** Events are queued here until `join` has returned and the application can add listeners, so that it misses none. */
   private backlog: (() => void)[] | undefined = [];
   /**
@@ -140,6 +143,7 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
     for (const method of ["on", "once", "addListener"] as const) refuseListenerOptions(this, method);
     this.settings = settings;
     this.topics = new Topics(settings.logger);
+    this.fatal = new FatalReporter(settings.logger, undefined);
     this.member = new LocalMember(settings, {
       onOutput: (output) => this.onOutput(output),
       onRefused: (address) => {
@@ -376,8 +380,8 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
   /**
    * Waits until a member that stays has all of this member's data and messages. It then ends this member's presence,
    * leaves the mesh, and releases the port and the directory. Later writes throw, but the local data can still be read.
-   * @param options - If no member has taken the data over within `timeoutMs`, by default a minute, or if all others
-   *   have failed, a warning with the reason `lastCopy` is logged, and the members that lack messages emit `missed`. If
+   * @param options - `timeoutMs` defaults to a minute. If no member has taken the data over by then, or if all others
+   *   have crashed, this member logs a warning with the reason `lastCopy`. Members that lack messages emit `missed`. If
    *   no time is left to say goodbye, the others notice the member's absence as they do after a crash.
    * @throws QuorateError `storage` if the data directory cannot be closed. An unreachable member is no error.
    * @example
@@ -385,6 +389,7 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
    */
   async close(options: CloseOptions = {}): Promise<void> {
     const timeoutMs = closeTimeout(options, CLOSE_MS);
+    this.fatal.dismiss();
     await (this.closing ??= this.handOver(timeoutMs));
   }
 
@@ -434,7 +439,7 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
     const { member } = this;
     const deadlineMs = performance.now() + timeoutMs;
     member.closed ??= new MeshError("closed", "this member has left the mesh");
-    const hadOthers = member.node.members.size > 1;
+    const hadOthers = member.node.members.size > 1 || member.node.hasSilentMembers;
     const response = member.request({ type: "handOver" });
     // Keep some of the time for saying goodbye, which spares the others a wait for their failure detectors.
     const waitMs = timeoutMs - Math.min(GOODBYE_MS, timeoutMs / 5);
@@ -503,8 +508,8 @@ export class Mesh<Messages = Record<string, any>> extends EventEmitter<MeshEvent
   }
 
   private reportFailure(err: Error): void {
-    this.settings.logger.error({ err }, "this member has stopped");
-    this.announce("error", err);
+    this.fatal.report(err);
+    if (this.announce("error", err) || this.closing !== undefined) this.fatal.dismiss();
   }
 
   private reportMissed(count: number): void {

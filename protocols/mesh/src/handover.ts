@@ -71,8 +71,9 @@ export class Handover {
   }
 
   /**
-   * Forgets a member that has gone before this one could confirm. As a recipient, it is awaited until its connection
-   * fails too, because the failure detector also gives up on a process that is only busy with what it was sent.
+   * Forgets the request of a member that has gone before this one could confirm it. If that member is one of our own
+   * recipients, we keep waiting for it until its connection breaks too. The failure detector alone is not enough,
+   * because it also gives up on a process that is only busy with the messages that we have sent.
    */
   onLeave(address: NodeId): void {
     this.incoming.delete(address);
@@ -111,7 +112,8 @@ export class Handover {
     if (replica.isBlank && published === 0) return this.end(ctx, { type: "done" });
     const isNew = (address: NodeId): boolean => address !== ctx.self && !waiting.has(address) && isFit(address);
     // Seeds and suspected members may be recipients too, because this member may never have met its successor.
-    const others = [...membership.others(ctx), ...membership.seeds];
+    // So may members that count as failed but are still connected, because they may be busy with our messages.
+    const others = [...membership.others(ctx), ...membership.seeds, ...membership.silent];
     const recipients = new Set([...membership.sample(ctx, RECIPIENTS, isNew), ...others.filter(isNew)]);
     for (const recipient of [...recipients].slice(0, RECIPIENTS)) waiting.add(recipient);
     if (waiting.size === 0) return this.end(ctx, { type: "last", hasLostRecipient: this.hasLostRecipient });

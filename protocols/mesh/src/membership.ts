@@ -70,6 +70,8 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
   /** The member at each address. */
   private readonly actors: Map<NodeId, Actor> = new Map();
   private readonly failed: Set<NodeId> = new Set();
+  /** The failed members to which no connection has broken since they failed. Their processes may only be busy. */
+  readonly silent: Set<NodeId> = new Set();
 
   constructor(config: MeshConfig) {
     this.config = config;
@@ -211,6 +213,7 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
   }
 
   onUnreachable(ctx: Ctx, address: NodeId): void {
+    this.silent.delete(address);
     this.swim!.onUnreachable(new Embedded(ctx, this), address);
   }
 
@@ -239,6 +242,7 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
     this.members.set(actor, member);
     this.actors.set(address, actor);
     this.failed.delete(address);
+    this.silent.delete(address);
     if (address !== ctx.self) this.swim!.add(actor, address);
     this.events.push({ type: "join", actor, member });
   }
@@ -250,8 +254,11 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
     this.events.push({ type: "leave", actor, member });
     this.actors.delete(address);
     this.swim!.remove(actor);
-    if (state === "dead") this.failed.add(address);
-    if (this.failed.size > FAILED_MAX) this.failed.delete([...this.failed][0]!);
+    if (state !== "dead") return;
+    for (const addresses of [this.failed, this.silent]) {
+      addresses.add(address);
+      if (addresses.size > FAILED_MAX) addresses.delete([...addresses][0]!);
+    }
   }
 
   private declareDead(ctx: Ctx, actor: Actor): void {

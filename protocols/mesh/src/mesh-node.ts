@@ -262,6 +262,11 @@ export class MeshNode implements Process<MeshVocabulary> {
     return message.type === "swim" || message.type === "cursors" ? message : undefined;
   }
 
+  /** Whether a member counts as failed although its connection has not broken, so that it may only be busy. */
+  get hasSilentMembers(): boolean {
+    return this.membership.silent.size > 0;
+  }
+
   onUnreachable(ctx: Ctx, address: NodeId): void {
     this.membership.onUnreachable(ctx, address);
     this.joining.onUnreachable(address);

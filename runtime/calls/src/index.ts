@@ -13,6 +13,7 @@ export { detached, inCallerContext, KEPT_STORAGE, notify, withDetached } from ".
 export { Connections, type Route } from "./connections.ts";
 export { type CallOutcome, closed, hasCode, helpAt, QuorateError, type QuorateErrorCode } from "./errors.ts";
 export { Failover, NodeFailure, type RunOptions } from "./failover.ts";
+export { FatalReporter } from "./fatal-reporter.ts";
 export { attemptMs, LEAVE_MS, Limit, limited, requestMs } from "./limit.ts";
 export { type Instrument, measure } from "./metrics.ts";
 export { Backoff, pause, type PauseOptions } from "./time.ts";

@@ -1,6 +1,6 @@
 /** Starts and stops a node within a program. */
 
-import { type CallOptions, LONGEST_TIMER_MS, QuorateError } from "@quorate/calls";
+import { type CallOptions, FatalReporter, LONGEST_TIMER_MS, QuorateError } from "@quorate/calls";
 import { warnOfUnknownVariables } from "@quorate/calls/node";
 import { publicError } from "@quorate/host";
 import { consoleLog, type Log } from "@quorate/net/log";
@@ -13,7 +13,7 @@ import {
   asTransientError,
 } from "@quorate/server";
 
-import { CALL_MS, FatalReporter, started } from "../open/lifetime.ts";
+import { CALL_MS, started } from "../open/lifetime.ts";
 import { type NodeOptions, settingsOf } from "./options.ts";
 
 /** Hooks with which `Node` and `Documents` extend the embedded node. */

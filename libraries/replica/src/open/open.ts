@@ -2,7 +2,7 @@
  * Runs one member of a replicated state machine inside the application. See docs/internals/tours/open-and-replicate.md.
  */
 
-import { checkCall, detached, inCallerContext, QuorateError } from "@quorate/calls";
+import { checkCall, detached, FatalReporter, inCallerContext, QuorateError } from "@quorate/calls";
 import { type EngineName, isEngineName, LEADER_TIMES, logLimits } from "@quorate/consensus";
 import {
   createHost,
@@ -18,7 +18,7 @@ import { consoleLog } from "@quorate/net/log";
 
 import { Applier } from "./applier.ts";
 import { checkRestored, loadInitialState } from "./initial-state.ts";
-import { FatalReporter, started } from "./lifetime.ts";
+import { started } from "./lifetime.ts";
 import type { Chunks, SomeMachine } from "./machine.ts";
 import { APPLIER_SETTINGS, RunningReplica } from "./running-replica.ts";
 import { memorySpool, type Spool } from "./spool.ts";

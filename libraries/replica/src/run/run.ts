@@ -1,6 +1,14 @@
 /** Runs one protocol `Process` on the same driver that a node uses, behind a promise-based API. */
 
-import { type CallOptions, checkCall, type CloseOptions, closeTimeout, detached, QuorateError } from "@quorate/calls";
+import {
+  type CallOptions,
+  checkCall,
+  type CloseOptions,
+  closeTimeout,
+  detached,
+  FatalReporter,
+  QuorateError,
+} from "@quorate/calls";
 import { createPortableNode, HOST_OPTIONS, type HostOptions, publicError, soon } from "@quorate/host/portable";
 import {
   checkFunction,
@@ -13,7 +21,7 @@ import {
 import { consoleLog, type Log } from "@quorate/net/log";
 
 import { Calls } from "../open/calls.ts";
-import { CALL_MS, CLOSE_MS, FatalReporter, started } from "../open/lifetime.ts";
+import { CALL_MS, CLOSE_MS, started } from "../open/lifetime.ts";
 import { checkedProcess } from "./checked-process.ts";
 
 /** The codecs for a process's messages and records. The built-in protocols export their own, such as `commitCodecs`. */

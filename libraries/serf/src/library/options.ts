@@ -41,7 +41,8 @@ export interface SerfAgentOptions extends CallOptions {
   readonly logger?: Log | undefined;
   /**
    * Called if the agent has stopped by itself, with a QuorateError `closed` that gives the reason: the cluster has
-   * another member with this name, or the socket has failed. The error also goes to the `logger`.
+   * another member with this name, or the socket has failed. The error also goes to the `logger`. Without `onFatal`, a
+   * program that runs out of work and has not closed the agent ends with the status 1.
    */
   readonly onFatal?: ((error: Error) => void) | undefined;
 }

@@ -2,6 +2,8 @@
 
 import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { describe, test } from "node:test";
 
 import { resolver } from "@quorate/net";
@@ -121,6 +123,22 @@ void describe("a SerfAgent", { concurrency: true }, () => {
     assert.match(errors[0]!.message, /already has a member b/);
     await assert.rejects(twin.event("x"), errors[0]);
     await twin.close();
+  });
+
+  test("that stops by itself makes its program end with a failure, unless the program has reacted", async (t) => {
+    const statusOf = async (more: string) => {
+      const a = await start(t, "a");
+      await start(t, "b", { seeds: [a.address] });
+      const options = JSON.stringify({ name: "b", listen: "127.0.0.1:0", seeds: [a.address], profile: "local" });
+      const program = `
+        import { SerfAgent } from ${JSON.stringify(import.meta.resolve("./serf-agent.js"))};
+        const twin = await SerfAgent.start({ ...${options}, ${more} });`;
+      const child = spawn(process.execPath, ["--input-type=module", "-e", program], { stdio: "ignore" });
+      t.after(() => child.kill());
+      return (await once(child, "exit"))[0];
+    };
+    const closes = "logger: { debug() {}, info() {}, warn() {}, error: () => setTimeout(() => twin.close(), 50) }";
+    assert.deepEqual(await Promise.all(["", "onFatal() {}", closes].map(statusOf)), [1, 0, 0]);
   });
 });
 

@@ -11,6 +11,7 @@ import {
   type CloseOptions,
   closeTimeout,
   LONGEST_TIMER_MS,
+  FatalReporter,
   notify,
   QuorateError,
   waitFor,
@@ -80,6 +81,7 @@ export class SerfAgent {
   readonly address: string;
   private readonly agent: Agent;
   private readonly logger: Log;
+  private readonly fatal: FatalReporter;
   private readonly handlers = new Map<string, QueryHandler>();
   /** The queries that handlers are still working on. `close` waits for them. */
   private readonly answering = new Set<Promise<void>>();
@@ -89,10 +91,11 @@ export class SerfAgent {
   private ended: QuorateError | undefined;
   private closing: Promise<void> | undefined;
 
-  private constructor(agent: Agent, address: string, logger: Log) {
+  private constructor(agent: Agent, address: string, logger: Log, fatal: FatalReporter) {
     this.agent = agent;
     this.address = address;
     this.logger = logger;
+    this.fatal = fatal;
     agent.subscribe((event) => event.type === "query" && this.answer(event.query));
   }
 
@@ -110,15 +113,14 @@ export class SerfAgent {
     checkCall(options, OPTIONS);
     const { seeds = [], logger = consoleLog, onFatal } = options;
     checkLogger(logger);
-    if (onFatal !== undefined) checkFunction("onFatal", onFatal);
+    const fatal = new FatalReporter(logger, onFatal);
     const { startAgent } = await import("@quorate/serf/start-agent");
     const { agent, address } = await startAgent(options, logger, (cause) => {
       const err = new QuorateError("closed", `the agent has stopped: ${cause.message}`, "never", { cause });
       started.end(err);
-      logger.error({ err }, "the Serf agent has stopped");
-      notify(logger, "onFatal", () => onFatal?.(err));
+      fatal.report(err, "the Serf agent has stopped");
     });
-    const started: SerfAgent = new SerfAgent(agent, address, logger);
+    const started: SerfAgent = new SerfAgent(agent, address, logger, fatal);
     try {
       await waitFor(joinSeeds(agent, seeds, logger), options, "no seed has answered");
     } catch (error) {
@@ -255,6 +257,7 @@ export class SerfAgent {
    */
   async close(options: CloseOptions = {}): Promise<void> {
     const timeoutMs = closeTimeout(options, LEAVE_MS);
+    this.fatal.dismiss();
     await (this.closing ??= this.leave(timeoutMs));
   }
 
