@@ -25,9 +25,9 @@ export interface Crdt<Value, Handle> {
 
   /**
    * Edits the value. All calls on the handle together form one change.
-   * @param wallMs - The time of the edit, normally `Date.now()`. Of concurrent writes to an `lww` or a `jsonDocument`,
-   *   and of concurrent moves in a `list` or a `tree`, the latest wins, so those edits throw a TypeError without it.
-   *   Whatever its time, a write overrides all that its replica has seen.
+   * @param wallMs - The time of the edit, normally `Date.now()`. It decides between concurrent writes to an `lww` or a
+   *   `jsonDocument`, moves in a `list` or a `tree`, and removals from a `tree`. Those edits throw a TypeError without
+   *   it. Whatever its time, a write overrides all that its replica has seen.
    */
   mutate(edit: (handle: Handle) => void, wallMs?: number): void;
 

@@ -255,8 +255,8 @@ export class MeshNode implements Process<MeshVocabulary> {
 
   /**
    * Lets the messages of SWIM overtake data (K22, mesh-R24). It detects failures by timeouts, so a queue
-   * of data in front of them would make a healthy member look dead. The cursors overtake data too, because a member can
-   * report a gap only if it has heard of it, and a queue ends with its sender (mesh-R22).
+   * of data in front of them would make a healthy member look dead. Cursors overtake data too. A publisher's queued
+   * messages are lost when it stops, and only its cursors tell the others that they have missed some (mesh-R22).
    */
   urgent(message: MeshMessage): MeshMessage | undefined {
     return message.type === "swim" || message.type === "cursors" ? message : undefined;

@@ -95,7 +95,7 @@ export class Cluster {
       : undefined;
     this.checkOpen();
     const cluster = names.map((name) => `${name}=127.0.0.1:0`).join(",");
-    // A server runs a development chain only on request, because that keeps nothing. Nor does a test cluster.
+    // A server runs a development chain only on request, because it forgets its blocks. That does no harm in a test.
     const isDevelopment = !("chain" in flags) && independenceOf(services, { flags: common }) === undefined;
     const onLeader = (leadership: Leadership): void => this.onLeadership(leadership);
     const onListening = (node: TestNode): void => this.exchangeAddresses(node);

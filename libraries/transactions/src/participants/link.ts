@@ -123,7 +123,7 @@ export class Link {
   }
 
   /**
-   * Holds back a stream of `mysql2` until `hold` calls back. The driver queues a stream's query as soon as the stream is
+   * Holds back a stream of `mysql2` until `hold` calls back. The driver queues a stream's query as soon as it is
    * created. So we queue an empty statement in front of it, and pause the connection before that statement's answer is
    * read. If `hold` refuses the stream, we close the connection, because nothing else can unqueue its query.
    */

@@ -69,7 +69,7 @@ export class ProofOfWork extends ChainNode<WorkState, WorkConfig> {
     if (this.draft?.block.parent !== this.tree.head.hash) this.build(ctx);
   }
 
-  /** Builds a new block even if there is a draft, because a nonce for that one may have been refused meanwhile. */
+  /** Builds a new block even if there is a draft, because the draft's nonce may have been refused meanwhile. */
   protected override resumeSigning(ctx: Ctx): void {
     this.build(ctx);
   }

@@ -13,7 +13,7 @@ import { fitsInitialState } from "./founding.ts";
 import { configurationsOf, hasHadDisk, idsIn } from "./memberships.ts";
 import type { AdmissionConfig, ClusterIdentity, Mismatch, Report } from "./vocabulary.ts";
 
-/** Says so if an empty disk is meant to found another cluster than the report's, even if that lists its member. */
+/** Detects an empty disk that is meant to found a new cluster, although the reported cluster lists its member. */
 export function foundersMismatch(config: AdmissionConfig, self: NodeId, report: Report): Mismatch | undefined {
   const listed = idsIn(configurationsOf(report), self);
   // An operator has just added this member, and its settings may already list those that are added next.
@@ -28,8 +28,8 @@ export function mayJoin(config: AdmissionConfig, self: NodeId, cluster: ClusterI
 }
 
 /**
- * Whether `founders` are those of another cluster than the report's: that cluster has never had one of them, or it has
- * some of the others, but none at the address in this node's settings.
+ * Whether `founders` belong to a different cluster than the reported one. They do if one of them has never been a
+ * member there. They also do if it lists some of the other founders, but none at the address in this node's settings.
  */
 export function isUnrelated(
   config: AdmissionConfig,

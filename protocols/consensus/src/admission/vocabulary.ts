@@ -54,7 +54,7 @@ export interface AdmissionConfig {
   readonly founders: readonly NodeId[];
   readonly founding: FoundingRule;
   /**
-   * Whether the node takes a cluster that lists it for its own, whatever founders its settings name (admission-A2). The
+   * Whether the node joins any cluster that lists it, whatever founders its settings name (admission-A2). The
    * members of etcd and ZooKeeper do, because each may have its own list, and may keep it for good.
    */
   readonly trustsAnyFounders?: boolean | undefined;

@@ -205,7 +205,7 @@ export class State {
   }
 
   /**
-   * Refuses an edit of which the last one wins, unless the change has a time. Without one, an edit that was made
+   * Refuses a last-writer-wins edit, unless the change has a time. Without one, an edit that was made
    * offline last week could win against today's. Call it before the edit changes anything.
    */
   requireTime(edit: string): void {

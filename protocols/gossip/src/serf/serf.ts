@@ -434,8 +434,8 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   private mergeState(ctx: Ctx, state: SerfState, replay: boolean | undefined): void {
-    // A seed that has left and restarted comes back without a join of its own, which it does not in Serf (gossip-G49).
-    // This exchange stands in for that join, or the seed would deliver the events from before its restart again.
+    // Unlike in Serf, the others find a seed that has left and restarted, so it returns without a join (gossip-G49). We
+    // treat this exchange as its join, because it would otherwise deliver the events from before its restart again.
     const isReturn = replay === undefined && state.left.includes(this.name) && this.isStrangerTo(state);
     // The sender reports the next value of each Lamport clock, so the last time that it used is one less.
     this.members.clock.witness(state.ltime - 1);
@@ -450,16 +450,17 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
       if (this.snapshot.forget(node)) this.write(ctx, { type: "notAlive", name: node });
     }
     if (replay === false || (isReturn && !this.config.snapshot)) this.events.ignoreBefore(state.eventLTime);
-    // A join without replay is about to say which events are from before this node's time. Until then, another
-    // push/pull could overtake it and deliver those. Newer events come again with a later push/pull (gossip-G51).
+    // While a join without replay waits for its reply, this node does not know yet which events are older than the
+    // join. So it takes no events from other push/pulls. The newer ones come again in a later push/pull (gossip-G51).
     if (replay !== undefined || this.config.snapshot || !this.swim.isJoiningWithoutReplay)
       this.events.repair(ctx, state);
     this.knownMembers = this.members.statusLTimes().map(([name]) => name);
   }
 
   /**
-   * Whether this node has met none of the state's remaining members since its start. That tells a restarted node from
-   * one that an operator has made leave while it was cut off, which has to catch up on the events.
+   * Whether this node knows none of the members that the state lists, apart from those that have left. That is true of
+   * a node that has restarted. It is false if an operator has forced the node to leave while it was cut off, and such a
+   * node has to catch up on the events.
    */
   private isStrangerTo({ statusLTimes, left }: SerfState): boolean {
     return new Set(statusLTimes.map(([name]) => name))

@@ -476,7 +476,7 @@ export class NetworkNode {
     };
   }
 
-  /** Returns this node's voting power, under another name while it may not use it yet. A miner reports only that. */
+  /** Returns this node's voting power, under another name while the node abstains. A miner reports it only then. */
   private powers(): Readonly<Record<string, number>> {
     if (this.options.kind === "proof-of-work") return this.sync.isAbstaining ? { abstainingPower: 1 } : {};
     const ownPower = this.engine.validators.find(({ address }) => address === this.address)?.power ?? 0;

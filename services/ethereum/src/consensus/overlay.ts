@@ -120,7 +120,7 @@ export class Overlay {
   private readonly forwarded = new RateLimiter(FORWARDED_PER_SECOND);
   /** The latest schedule digests of validators and listed peers, by the name of the link on which they came. */
   private readonly schedules: Claims = new Map();
-  /** The same for the versions of their EVM libraries. */
+  /** The version of the EVM library that each peer has last reported. */
   private readonly evms: Claims = new Map();
   private awaitingInit: NodeJS.Timeout | undefined;
 

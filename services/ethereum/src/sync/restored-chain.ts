@@ -109,7 +109,7 @@ async function storedFault(
     (await chain.hashAt(height)) === hash;
   if (!isIndexed) return "is not the one in the index";
   const executed = await chain.get(hash);
-  // Of a block that the backed-up node had not executed yet, there is at most the header.
+  // If the backed-up node had not executed a block yet, the backup has at most that block's header.
   const { first = Infinity, last = 0 } = chain.skipped ?? {};
   const isSkipped = first <= height && height <= last;
   if (executed === undefined) return isSkipped ? undefined : "has no receipts";

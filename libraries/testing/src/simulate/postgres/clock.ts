@@ -77,11 +77,13 @@ const KEYWORDS = Object.entries(TIME_KEYWORDS).map(
 );
 
 /**
- * A `setup` function's migrations reach the server without passing `time-keywords.ts`. Prisma and Knex make the
- * keywords the defaults of columns, so after each change to the schema we replace them there. We work on the server's
- * own rendering of a default, in which a word in capitals and outside of quotes is always a keyword. A precision, as in
- * `CURRENT_TIMESTAMP(3)`, ends up as that of the cast. The replica role keeps our `ALTER TABLE` from firing the trigger
- * again. TypeORM writes casts such as `('now'::text)::date` for the keywords, so we first turn those back into one.
+ * An event trigger that replaces the keywords in columns' defaults after each change to the schema. It is needed
+ * because a `setup` function's migrations reach the server without passing `time-keywords.ts`, and Prisma and Knex use
+ * the keywords as defaults. TypeORM writes casts such as `('now'::text)::date`, which we first turn into a keyword.
+ *
+ * We work on the server's own rendering of a default, because there a word in capitals and outside of quotes is always
+ * a keyword. The replacement ends with a type's name, so the `(3)` of `CURRENT_TIMESTAMP(3)` becomes that type's
+ * precision. The replica role keeps our `ALTER TABLE` from firing the trigger again.
  */
 const DEFAULTS = `
   CREATE FUNCTION quorate_replace_defaults() RETURNS event_trigger LANGUAGE plpgsql
