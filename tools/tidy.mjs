@@ -11,7 +11,7 @@
  * - each rule and each scenario that is cited is defined once (identifiers.mjs);
  * - each guarantee names tests that exist (guarantees.mjs);
  * - no comment is wider than the code may be, because the formatter does not wrap comments;
- * - each relative link in a Markdown file leads to a file that exists.
+ * - each relative link in a Markdown file leads to a file and a heading that exist (markdown-links.mjs).
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
@@ -21,6 +21,7 @@ import { fileURLToPath } from "node:url";
 import { classProblems } from "./class-depth.mjs";
 import { guaranteeProblems } from "./guarantees.mjs";
 import { identifierProblems } from "./identifiers.mjs";
+import { linkFaults } from "./markdown-links.mjs";
 import { walk, workspaces } from "./workspaces.mjs";
 
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
@@ -255,16 +256,8 @@ function checkTracked() {
     if (/\.(tsx?|mjs)$/.test(file) && !file.includes("/generated/") && /^(?= *(\/\/|\/?\*)).{121}/mu.test(text)) {
       problem(file, "has a comment that is wider than 120 columns");
     }
-    if (file.endsWith(".md")) checkLinks(file, text);
+    if (file.endsWith(".md")) for (const fault of linkFaults(file, text)) problem(file, fault);
     if (/(^|\/)dist\//.test(file)) problem(file, "is generated and must not be in git");
-  }
-}
-
-function checkLinks(file, text) {
-  for (const [, link] of text.replaceAll(/```.*?```/gs, "").matchAll(/\]\(([^)\s]+)\)/g)) {
-    if (/^([a-z]+:|#|<)/.test(link)) continue;
-    const target = path.join(path.dirname(file), link.split("#")[0]);
-    if (!existsSync(target)) problem(file, `links to ${link}, which does not exist`);
   }
 }
 
