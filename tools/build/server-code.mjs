@@ -99,7 +99,7 @@ function withPortableLoading(code, { fileName, imports, dynamicImports }) {
 
 /**
  * Generates a statement that returns an EthereumJS package's build as ES modules. A plain `require` gets the CommonJS
- * build, which reads each imported constant through getters, and so executes contracts more slowly (decision 0098). The
+ * build, which reads each imported constant through getters, and so executes contracts more slowly. The
  * statement does nothing if the ES modules are missing, as they are after a tool such as Next.js has copied only the
  * files that it traced.
  */

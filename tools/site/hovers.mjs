@@ -1,6 +1,6 @@
 /**
  * Gives the names in the guides' code their types, for the popups of `.vitepress/theme/hovers.mjs`. The compiler finds
- * the types in the same modules that the tests compile (decision 0086). The working directory must be the root.
+ * the types in the same modules that the tests compile. The working directory must be the root.
  */
 import path from "node:path";
 

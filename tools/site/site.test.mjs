@@ -51,7 +51,7 @@ test("the check finds a missing page, a missing anchor, and a link without the b
 test("docs/README.md lists each page of docs/, so that the sidebar has it", () => {
   const listed = new Set(sidebar().flatMap(({ items }) => items.map(({ link }) => link)));
   const missing = documents()
-    .filter((file) => !/^docs\/(README|internals\/decisions\/)/.test(file))
+    .filter((file) => file !== "docs/README.md")
     .filter((file) => !listed.has(file.slice("docs".length)));
   assert.deepEqual(missing, []);
 });

@@ -1,6 +1,6 @@
 /**
  * Turns each TypeScript block of the users' documentation into a module. One test compiles these modules, and the site
- * takes the types of its popups from them (decision 0086).
+ * takes the types of its popups from them.
  *
  * A block that names its file must stand alone. Any other block may continue its page, and gets each name that it does
  * not declare from the nearest block above it that does. A comment `<!-- given … -->` counts as a block.

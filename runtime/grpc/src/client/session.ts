@@ -1,7 +1,7 @@
 /**
  * The client's end of an HTTP/2 connection (RFC 9113), on the frame reader and the HPACK code of our server. With
  * `node:http2`, a call costs the client three to four times as much processor time
- * (docs/internals/decisions/0005-own-http2.md).
+ * (docs/internals/design.md#http2-is-our-own).
  *
  * It is much smaller than the server's end, because it has chosen its peer and so needs no defence against floods.
  * Calls only record what they want to send. Once in each turn of the event loop, {@link Http2Session.flush} turns that
