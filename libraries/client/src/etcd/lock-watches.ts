@@ -25,8 +25,12 @@ const IDLE_REPORTS = 4;
 /** One stream of watches, from its opening until it breaks. */
 interface WatchStream {
   readonly stream: OpenStream<WatchRequest, WatchResponse>;
-  /** The queues whose watches the server has yet to confirm. It confirms them in this order. */
-  readonly requested: QueueCache[];
+  /**
+   * The queues whose watches the server has yet to confirm, by the id that each will get. Servers count a stream's
+   * watches from 0, but `etcd grpc-proxy` may confirm them in another order.
+   */
+  readonly requested: Map<number, QueueCache>;
+  nextId: number;
   readonly byWatchId: Map<number, QueueCache>;
 }
 
@@ -87,7 +91,7 @@ export class QueueWatches {
     while (this.queues.size > 0 && !this.isClosed) {
       try {
         const stream = await this.endpoints.stream(METHODS.watch, { isBackground: true });
-        await this.follow({ stream, requested: [], byWatchId: new Map() }, () => backoff.reset());
+        await this.follow({ stream, requested: new Map(), nextId: 0, byWatchId: new Map() }, () => backoff.reset());
       } catch (error) {
         for (const queue of this.queues.values()) this.fail(queue, error);
       }
@@ -102,7 +106,9 @@ export class QueueWatches {
     this.watching = watching;
     for (const queue of this.queues.values()) this.request(queue);
     for await (const { created, canceled, watchId, events } of stream.responses) {
-      const queue = created ? requested.shift() : byWatchId.get(watchId);
+      // A refusal has no id.
+      const queue =
+        created && canceled ? requested.values().next().value : (created ? requested : byWatchId).get(watchId);
       if (queue === undefined) continue;
       if (canceled) {
         // Usually the login has expired, and a new connection helps. The read shows whether the user has lost the right
@@ -111,6 +117,7 @@ export class QueueWatches {
         break;
       }
       if (created) {
+        requested.delete(watchId);
         byWatchId.set((queue.watchId = watchId), queue);
         if (queue.places.size === 0) this.drop(queue);
         else void this.load(queue, watching);
@@ -152,7 +159,7 @@ export class QueueWatches {
   private request(queue: QueueCache): void {
     queue.watchId = undefined;
     const value = watchCreateRequest.create(queue.range);
-    this.watching?.requested.push(queue);
+    this.watching?.requested.set(this.watching.nextId++, queue);
     this.watching?.stream.send({ requestUnion: { type: "createRequest", value } });
   }
 
