@@ -61,6 +61,6 @@ function typosIn(term) {
 function weightOf(id, _term, { title, titles }) {
   // Nobody types a name such as `parseSequencer` by chance, so whoever does wants its reference.
   if (id.includes("/api/") && /[a-z][A-Z]/.test(title)) return 1;
-  if (/\/api\/|\/(internals|kernel|bench)\/|CHANGELOG|CONTRIBUTING/.test(id)) return 0.3;
+  if (/\/api\/|\/(internals|kernel|bench)\/|CHANGELOG|CONTRIBUTING|PROTOCOL/.test(id)) return 0.3;
   return (titles.length === 0 ? 2.5 : 1) * (/\/(guides|start|protocols)\//.test(id) ? 1.3 : 1);
 }

@@ -1,4 +1,4 @@
-/** The invariants that must hold across all nodes. They are numbered in docs/internals/protocols/blockchain.md. */
+/** The invariants that must hold across all nodes. They are numbered in protocols/blockchain/PROTOCOL.md. */
 
 import { BoundedMap, type Invariant, type NodeId } from "@quorate/kernel";
 

@@ -1,5 +1,5 @@
 /**
- * The diagrams of docs/internals/protocols/vector-clocks.md, drawn from runs of the clocks. `QUORATE_DIAGRAMS=write`
+ * The diagrams of protocols/clocks/PROTOCOL.md, drawn from runs of the clocks. `QUORATE_DIAGRAMS=write`
  * updates them; otherwise they must match the current behaviour.
  */
 
@@ -20,7 +20,7 @@ import {
   VersionVector,
 } from "./index.ts";
 
-const DIRECTORY = new URL("../../../docs/internals/protocols/diagrams/", import.meta.url);
+const DIRECTORY = new URL("../diagrams/", import.meta.url);
 
 function check(name: string, title: string, run: Recorder): void {
   test(`the diagram ${name} matches the behaviour of the clocks`, () => {

@@ -1,7 +1,7 @@
 /**
  * The interface of atomic commitment: either all nodes that a transaction touches commit, or none does. A transaction
  * manager uses the same interface for two-phase commit, three-phase commit and Paxos Commit. The guarantees are
- * numbered in docs/internals/protocols/commit.md.
+ * numbered in protocols/commit/PROTOCOL.md.
  */
 
 import type { NodeId, Process, VocabularyOf } from "@quorate/kernel";

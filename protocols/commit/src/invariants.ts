@@ -1,4 +1,4 @@
-/** The invariants of all commit protocols, numbered in docs/internals/protocols/commit.md. */
+/** The invariants of all commit protocols, numbered in protocols/commit/PROTOCOL.md. */
 
 import { BoundedMap, type Invariant, type NodeId } from "@quorate/kernel";
 

@@ -59,9 +59,9 @@ function draw(script: string): string {
 }
 
 for (const document of [
-  "docs/internals/protocols/raft.md",
-  "docs/internals/protocols/paxos.md",
-  "docs/internals/protocols/zab.md",
+  "protocols/consensus/src/raft/PROTOCOL.md",
+  "protocols/consensus/src/paxos/PROTOCOL.md",
+  "protocols/consensus/src/zab/PROTOCOL.md",
 ]) {
   test(`the diagrams in ${document} match their transcripts`, () => {
     const url = new URL(document, ROOT);

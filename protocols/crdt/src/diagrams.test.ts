@@ -1,5 +1,5 @@
 /**
- * The diagrams of docs/internals/protocols/crdt.md, drawn from runs of the types. `QUORATE_DIAGRAMS=write`
+ * The diagrams of protocols/crdt/PROTOCOL.md, drawn from runs of the types. `QUORATE_DIAGRAMS=write`
  * updates them; otherwise the test compares them with the current behaviour.
  */
 
@@ -11,7 +11,7 @@ import { Recorder, type Sent, spaceTime } from "@quorate/lab/diagram";
 
 import { counter, lww, map, mapOf, Replica, set, tree, type TreeNode, type Type } from "./index.ts";
 
-const DIRECTORY = new URL("../../../docs/internals/protocols/diagrams/", import.meta.url);
+const DIRECTORY = new URL("../diagrams/", import.meta.url);
 
 function check(name: string, title: string, run: Recorder): void {
   test(`the diagram ${name} shows the current behaviour`, () => {

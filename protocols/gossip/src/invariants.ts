@@ -1,6 +1,6 @@
 /**
  * The invariants of membership, checked from outside on a whole cluster. They are numbered in
- * docs/internals/protocols/gossip.md. They run after every step, so they must be fast. They therefore read only the
+ * protocols/gossip/PROTOCOL.md. They run after every step, so they must be fast. They therefore read only the
  * member records that have changed since the start.
  */
 

@@ -17,7 +17,7 @@
  * - Each run of a process is a new actor, so version vectors would grow forever. Pruning removes the metadata of actors
  *   that stay absent (`pruning.ts`).
  *
- * Rules such as mesh-R1 are in docs/internals/protocols/mesh.md.
+ * Rules such as mesh-R1 are in protocols/mesh/PROTOCOL.md.
  */
 
 import type { Actor } from "@quorate/clocks";

@@ -19,7 +19,7 @@ test("the README's evidence agrees with the pages that it cites", () => {
       "[$2 of etcd 3.4's $1 end-to-end tests for the v3 API]",
     ],
     ["guides/ethereum", /passes (\d+) of the (\d+) \[public/, "[$1 of Ethereum's $2 JSON-RPC tests]"],
-    ["internals/protocols/gossip", /([\d,]+) real members form one cluster/, "[$1 real members]"],
+    ["../bench/README", /([\d,]+) real members form one cluster/, "[$1 real members]"],
   ];
   for (const [page, source, claim] of claims) {
     const [sentence] = source.exec(read(`docs/${page}.md`)) ?? assert.fail(`${page} lacks ${source}`);

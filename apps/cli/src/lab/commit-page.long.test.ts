@@ -1,5 +1,5 @@
 /**
- * Runs the commands in docs/internals/protocols/commit.md, and checks that they give the results that the page states.
+ * Runs the commands in protocols/commit/PROTOCOL.md, and checks that they give the results that the page states.
  */
 
 import assert from "node:assert/strict";
@@ -10,7 +10,7 @@ import { type Ran } from "@quorate/testkit/programs";
 
 import { ask } from "../harness.fixture.ts";
 
-const PAGE = readFileSync(new URL("../../../../docs/internals/protocols/commit.md", import.meta.url), "utf8");
+const PAGE = readFileSync(new URL("../../../../protocols/commit/PROTOCOL.md", import.meta.url), "utf8");
 const HELD = /\nEvery invariant held: /;
 
 function section(title: string): string {

@@ -1,5 +1,5 @@
 /**
- * Draws the diagrams of docs/internals/protocols/blockchain.md from simulated runs, and checks that the stored files
+ * Draws the diagrams of protocols/blockchain/PROTOCOL.md from simulated runs, and checks that the stored files
  * still match what the engines do. Set `QUORATE_DIAGRAMS=write` to update the files.
  */
 
@@ -17,7 +17,7 @@ import type { SimMessage, SimVocabulary } from "./sim-node.ts";
 import { proofOfStake } from "./stake.ts";
 import { proofOfWork } from "./work.ts";
 
-const DIRECTORY = new URL("../../../../docs/internals/protocols/diagrams/", import.meta.url);
+const DIRECTORY = new URL("../../../../protocols/blockchain/diagrams/", import.meta.url);
 
 function check(name: string, title: string, draw: () => Recorder): void {
   test(`the diagram ${name} shows what the engine does`, () => {

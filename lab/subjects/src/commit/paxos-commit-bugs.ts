@@ -1,4 +1,4 @@
-/** Planted bugs for Paxos Commit. Each is named after the rule in docs/internals/protocols/commit.md that it breaks. */
+/** Planted bugs for Paxos Commit. Each is named after the rule in protocols/commit/PROTOCOL.md that it breaks. */
 
 import {
   type Accepted,

@@ -1,5 +1,5 @@
 /**
- * Planted bugs for three-phase commit. Each is named after the rule in docs/internals/protocols/commit.md that it
+ * Planted bugs for three-phase commit. Each is named after the rule in protocols/commit/PROTOCOL.md that it
  * breaks.
  */
 

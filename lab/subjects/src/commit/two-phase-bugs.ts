@@ -1,6 +1,6 @@
 /**
  * Planted bugs for two-phase commit. Each is a subclass of the production class with one method changed, and is named
- * after the rule in docs/internals/protocols/commit.md that it breaks.
+ * after the rule in protocols/commit/PROTOCOL.md that it breaks.
  */
 
 import {

@@ -18,6 +18,7 @@ const COMPARING = ["docs/start/which-protocol.md", "docs/reference/comparison.md
 const PAGES = [
   "README.md",
   ...fs.readdirSync(new URL("protocols", ROOT)).map((name) => `protocols/${name}/README.md`),
+  "protocols/commit/PROTOCOL.md",
   ...fs
     .readdirSync(new URL("docs", ROOT), { recursive: true, encoding: "utf8" })
     .filter((file) => file.endsWith(".md"))

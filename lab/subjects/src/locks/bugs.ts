@@ -1,5 +1,5 @@
 /**
- * Planted bugs for the lock service. Each is a production class with one rule of docs/internals/protocols/locks.md left
+ * Planted bugs for the lock service. Each is a production class with one rule of protocols/chubby/PROTOCOL.md left
  * out.
  */
 

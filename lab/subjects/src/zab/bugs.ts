@@ -1,6 +1,6 @@
 /**
- * Planted bugs for Zab. Each is listed with what it breaks: a rule of docs/internals/protocols/zab.md, a sentence of
- * the paper (2011), or an issue of ZooKeeper.
+ * Planted bugs for Zab. Each is listed with what it breaks: a rule of protocols/consensus/src/zab/PROTOCOL.md, a
+ * sentence of the paper (2011), or an issue of ZooKeeper.
  */
 
 import type { Zab, ZabConfig } from "@quorate/consensus/zab";

@@ -21,7 +21,7 @@ const longSeeds = { "never-leaves-leader": 3 };
 testLog("Zab", subject, "zab", { examSeeds, longSeeds });
 
 // Regression runs with links that hold only two messages at a time. The leader sends a follower three in a row (the
-// sync, a proposal and NEWLEADER), so NEWLEADER used to be dropped every time.
+// sync, a proposal and NEWLEADER), so NEWLEADER is dropped at the first attempt.
 for (const text of [
   "zab@1,nodes=5,seed=1356,scenario=swarm",
   "zab@1,inflightMessages=1,uncommittedBytes=200,leaseReads=0,seed=4251,scenario=swarm",

@@ -1,6 +1,6 @@
 /**
- * Raft's invariants, as docs/internals/protocols/raft.md numbers them. Those without a check here are asserted by the
- * class itself.
+ * Raft's invariants, as protocols/consensus/src/raft/PROTOCOL.md numbers them. Those without a check here are asserted
+ * by the class itself.
  */
 
 import { decode, type Invariant, type NodeId } from "@quorate/kernel";

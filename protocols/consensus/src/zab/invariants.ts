@@ -1,4 +1,7 @@
-/** Zab's invariants (docs/internals/protocols/zab.md). Those without a check here are asserted by the class itself. */
+/**
+ * Zab's invariants (protocols/consensus/src/zab/PROTOCOL.md). Those without a check here are asserted by the class
+ * itself.
+ */
 
 import { BoundedMap, type Invariant, type NodeId } from "@quorate/kernel";
 

@@ -20,7 +20,7 @@
  * This class dispatches events and makes the decisions that need a quorum. Its parts are {@link Election}, {@link
  * FollowerSession}, {@link ZabLeadership} with a {@link LeaderSession} for each member, and {@link History}, the
  * durable state. The rules (zab-B1 to zab-B26) and invariants (zab-H1 to zab-H11) are in
- * docs/internals/protocols/zab.md.
+ * protocols/consensus/src/zab/PROTOCOL.md.
  */
 
 import {

@@ -66,7 +66,7 @@ test("the example of a restored backup runs", () => {
 test("the documentation shows code that runs", () => {
   const root = new URL("../../../../", import.meta.url);
   const read = (path: string): string => readFileSync(new URL(path, root), "utf8");
-  for (const document of ["protocols/crdt/README.md", "docs/internals/protocols/crdt-text.md"]) {
+  for (const document of ["protocols/crdt/README.md", "protocols/crdt/src/document/PROTOCOL.md"]) {
     const blocks = [...read(document).matchAll(/<!-- (\S+)#(\S+) -->\n+```ts\n([^]*?)\n```/g)];
     assert.ok(blocks.length > 0, document);
     for (const [, source, region, block] of blocks) {

@@ -10,7 +10,7 @@
  * Membership changes spread by gossip, piggybacked on the probes' packets and in packets of their own. Periodic
  * push/pulls, in which two nodes exchange their whole states, repair what gossip lost.
  *
- * Rule numbers such as gossip-G20 refer to docs/internals/protocols/gossip.md.
+ * Rule numbers such as gossip-G20 refer to protocols/gossip/PROTOCOL.md.
  */
 
 import { type Context, type Process, type RequestId, unreachable } from "@quorate/kernel";

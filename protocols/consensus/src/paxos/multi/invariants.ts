@@ -1,6 +1,6 @@
 /**
- * Invariants of Multi-Paxos, as docs/internals/protocols/paxos.md numbers them. Those without a check are asserted by
- * the class.
+ * Invariants of Multi-Paxos, as protocols/consensus/src/paxos/PROTOCOL.md numbers them. Those without a check are
+ * asserted by the class.
  */
 
 import { BoundedMap, type Invariant, type NodeId } from "@quorate/kernel";

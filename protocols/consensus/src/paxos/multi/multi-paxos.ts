@@ -15,7 +15,7 @@
  *   once a quorum has accepted it (`advanceCommitIndex`).
  *
  * This is safe because every phase 1 quorum overlaps every phase 2 quorum, so a new leader hears of each value that may
- * have been chosen. The numbered rules (paxos-M1…) are in docs/internals/protocols/paxos.md.
+ * have been chosen. The numbered rules (paxos-M1…) are in protocols/consensus/src/paxos/PROTOCOL.md.
  */
 
 import {

@@ -1,6 +1,6 @@
 /**
- * Tests the rules in docs/internals/protocols/paxos.md, and claims from the papers, that can be observed on a single
- * node.
+ * Tests the rules in protocols/consensus/src/paxos/PROTOCOL.md, and claims from the papers, that can be observed on a
+ * single node.
  */
 
 import assert from "node:assert/strict";
