@@ -62,7 +62,7 @@ export const settings: SettingTable<EtcdSettings> = {
   quotaMemoryBytes: {
     argument: "<bytes>",
     description:
-      "size of the etcd state in memory (keys, small values and leases), above which writes are rejected; 0 for what fits into the memory limit, up to 2 GiB",
+      "size of the etcd state in memory (keys, small values and leases), above which writes are rejected; 0 for what fits into the memory limit",
     ...wholeNumber("a whole number of bytes", 0, 2 ** 40),
     fallback: 0,
     isCompared: true,
@@ -143,15 +143,12 @@ export const settings: SettingTable<EtcdSettings> = {
   },
 };
 
-/** Upper limit for the automatic memory quota. It equals etcd's default quota. */
-const DEFAULT_MEMORY_BYTES = 2 ** 31;
-
 /**
  * Returns the memory quota that this member proposes, in bytes. If the setting is 0, the quota is derived from the
  * member's memory. Members may propose different quotas, but they all enforce the one value that the replicated log
  * decides.
  */
-export function memoryQuotaOf({ quotaMemoryBytes }: EtcdSettings): number {
+export function memoryQuotaOf({ quotaBytes, quotaMemoryBytes }: EtcdSettings): number {
   if (quotaMemoryBytes > 0) return quotaMemoryBytes;
-  return Math.min(DEFAULT_MEMORY_BYTES, stateMemoryBytes());
+  return Math.min(quotaBytes, stateMemoryBytes());
 }

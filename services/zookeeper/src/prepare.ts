@@ -10,7 +10,7 @@ import { Ensemble } from "./ensemble/ensemble.ts";
 import { serverId } from "./ensemble/member-names.ts";
 import { ManualReconfig, type ManualReconfigOptions } from "./ensemble/manual-reconfig.ts";
 import { adminRoutes } from "./gateway/admin-routes.ts";
-import { type ServerSettings, serverSettings, TREE_MEMORY_BYTES } from "./gateway/server-settings.ts";
+import { type ServerSettings, serverSettings, treeMemoryBytesOf } from "./gateway/server-settings.ts";
 import { ZooKeeperServer } from "./gateway/server.ts";
 import { LOG_SETTINGS } from "./log-settings.ts";
 import { OFFER, offerRoute } from "./migration/adoption.ts";
@@ -40,7 +40,7 @@ export function prepare(
     replica: { ...host.group.replica, commandBytes: MAX_COMMAND_BYTES },
     machine: store,
     quotaBytes: settings.zookeeperBytes,
-    memoryQuotaBytes: TREE_MEMORY_BYTES,
+    memoryQuotaBytes: treeMemoryBytesOf(settings),
   });
   const ensemble = new Ensemble(host, group, store, {
     allowsReconfig,

@@ -16,6 +16,8 @@ export interface ZooKeeperSettings {
   readonly zookeeperMaxOutstanding: number;
   readonly zookeeperMaxPacketBytes: number;
   readonly zookeeperBytes: number;
+  /** The default of 0 means "automatic", so read this through `treeMemoryBytesOf`. */
+  readonly zookeeperMemoryBytes: number;
   readonly zookeeperEnforceQuotas: boolean;
   readonly zookeeperAudit: boolean;
   readonly zookeeperWords: readonly string[];
@@ -95,6 +97,14 @@ export const settings: SettingTable<ZooKeeperSettings> = {
     fallback: 2 ** 33,
     isCompared: true,
     ...wholeNumber("a whole number of bytes", 1_048_576, 68_719_476_736),
+  },
+  zookeeperMemoryBytes: {
+    argument: "<bytes>",
+    description:
+      "size of ZooKeeper's tree in memory, above which writes are rejected; 0 for half of the heap, which is also the most",
+    fallback: 0,
+    isCompared: true,
+    ...wholeNumber("a whole number of bytes", 0, 68_719_476_736),
   },
   zookeeperEnforceQuotas: { ...toggle("reject writes beyond the hard quotas in /zookeeper/quota"), isCompared: true },
   zookeeperAudit: toggle("log who makes each change to ZooKeeper's tree (audit log)"),

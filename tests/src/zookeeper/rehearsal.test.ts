@@ -70,5 +70,8 @@ test("a rehearsal reads a copy in place of the directories in zoo.cfg, and needs
 
 test("a rehearsal fails if the converted server would reject writes", async (t) => {
   const config = readZooConfig(prepare(t).file);
-  await assert.rejects(rehearse(config, placeOf(config, "quorate"), 1000, assert.fail), /set QUORATE_ZOOKEEPER_BYTES/);
+  const withQuotas = (zookeeperBytes: number, zookeeperMemoryBytes: number) =>
+    rehearse(config, placeOf(config, "quorate"), { zookeeperBytes, zookeeperMemoryBytes }, assert.fail);
+  await assert.rejects(withQuotas(1000, 0), /set QUORATE_ZOOKEEPER_BYTES/);
+  await assert.rejects(withQuotas(2 ** 30, 1000), /set QUORATE_ZOOKEEPER_MEMORY_BYTES/);
 });

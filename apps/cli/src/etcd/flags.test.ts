@@ -85,6 +85,7 @@ const EXAMPLES: Readonly<Record<string, readonly [string, Given?]>> = {
   "peer-skip-client-san-verification": ["true", PEER_TLS],
   "peer-trusted-ca-file": ["ca.pem", PEER_TLS],
   "quota-backend-bytes": ["53248"],
+  "quota-memory-bytes": ["53248"],
   "strict-reconfig-check": ["false"],
   "tls-max-version": ["TLS1.2", CLIENT_TLS],
   "tls-min-version": ["TLS1.3", CLIENT_TLS],

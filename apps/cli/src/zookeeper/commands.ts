@@ -68,8 +68,9 @@ export function rehearseConversion(
       () => config,
       () => {},
     )();
-    const quotaBytes = Number(Reflect.get(settings.serviceSettings.get("zookeeper")!, "zookeeperBytes"));
-    const result = await rehearse(config, place, quotaBytes, (text) => terminal.warn(`quorate: ${text}`));
+    const quota = (name: string): number => Number(Reflect.get(settings.serviceSettings.get("zookeeper")!, name));
+    const quotas = { zookeeperBytes: quota("zookeeperBytes"), zookeeperMemoryBytes: quota("zookeeperMemoryBytes") };
+    const result = await rehearse(config, place, quotas, (text) => terminal.warn(`quorate: ${text}`));
     const rows = {
       files: result.files.map((each) => path.basename(each)).join(", "),
       "last zxid": hexOf(result.state.zxid),

@@ -33,6 +33,9 @@ const FOLLOWED = `advertise-client-urls auth-token auth-token-ttl auto-compactio
   quota-backend-bytes self-signed-cert-validity strict-reconfig-check tls-max-version tls-min-version trusted-ca-file
   wal-dir watch-progress-notify-interval`;
 
+/** The one flag that etcd does not have. Our messages recommend it, so every command that runs etcd accepts it. */
+const MEMORY_QUOTA = "quota-memory-bytes";
+
 /** The refused flags, keyed by the alternative that the error message suggests. */
 const REFUSED: Readonly<Record<string, string>> = {
   "list the members in --initial-cluster": "discovery discovery-srv discovery-endpoints",
@@ -78,7 +81,7 @@ const INTERNAL: Readonly<Record<string, string>> = {
 };
 
 export const FLAGS: ReadonlyMap<string, Treatment> = new Map<string, Treatment>([
-  ...words(FOLLOWED).map((name) => [name, { type: "followed" }] as const),
+  ...[...words(FOLLOWED), MEMORY_QUOTA].map((name) => [name, { type: "followed" }] as const),
   ...Object.entries(REFUSED).flatMap(([remedy, names]) => {
     return words(names).map((name) => [name, { type: "refused", remedy }] as const);
   }),
@@ -93,8 +96,9 @@ export const FLAGS: ReadonlyMap<string, Treatment> = new Map<string, Treatment>(
 /** The text of `quorate etcd --help`. */
 export function help(): string {
   const list = (type: Treatment["type"]): string => {
-    const flags = [...FLAGS].filter(([, each]) => each.type === type).map(([name]) => `--${name}`);
+    const flags = [...FLAGS].filter(([name, each]) => each.type === type && name !== MEMORY_QUOTA);
     return flags
+      .map(([name]) => `--${name}`)
       .toSorted()
       .join(" ")
       .replaceAll(/(.{1,78})(?: |$)/g, "  $1\n");
@@ -106,6 +110,9 @@ run one member with etcd's own flags, ETCD_* variables or configuration file
 Flags with the meaning that they have in etcd:
 ${list("followed")}
 Unlike in etcd, --force-new-cluster has no effect if the previous start had it, too.
+
+Keys and small values are in memory, so there is one more flag. --${MEMORY_QUOTA}
+limits that part of the data. By default, the limit follows the member's memory.
 
 Flags that are refused with a message that names the alternative:
 ${list("refused")}

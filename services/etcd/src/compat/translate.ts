@@ -37,7 +37,7 @@ export interface Translation {
   readonly logRotation: LogRotation | undefined;
 }
 
-/** Maps Quorate's settings to the etcd flags that have the same meaning and values. */
+/** Maps Quorate's settings to the flags of `quorate etcd` that have the same meaning and values. */
 const SAME: Readonly<Record<string, string>> = {
   electionMs: "election-timeout",
   heartbeatMs: "heartbeat-interval",
@@ -46,6 +46,7 @@ const SAME: Readonly<Record<string, string>> = {
   authToken: "auth-token",
   authTokenTtl: "auth-token-ttl",
   bcryptCost: "bcrypt-cost",
+  quotaMemoryBytes: "quota-memory-bytes",
 };
 
 const DESCRIPTORS: Readonly<Record<string, number>> = {
@@ -163,7 +164,10 @@ function memberOf(options: EtcdOptions, alias: string, urls: MemberUrls): Member
   };
 }
 
-/** Translates etcd's limits. In etcd, 0 selects a limit's default, and a negative quota means no quota. */
+/**
+ * Translates etcd's limits. In etcd, 0 selects a limit's default, and a negative quota means no quota. That quota was
+ * chosen for a file on disk, so it says nothing about how much fits into this member's memory.
+ */
 function limitsOf(options: EtcdOptions): Flags {
   if ((options.number("max-request-bytes") ?? 0) > MAX_REQUEST_BYTES) {
     throw usage(
@@ -174,7 +178,7 @@ function limitsOf(options: EtcdOptions): Flags {
   const quotaBytes = String(quota < 0 ? MAX_QUOTA_BYTES : quota);
   const streams = options.number("max-concurrent-streams") ?? 0;
   return {
-    ...(quota !== 0 && { quotaBytes, quotaMemoryBytes: quotaBytes }),
+    ...(quota !== 0 && { quotaBytes }),
     ...(streams !== 0 && { maxConcurrentStreams: String(Math.min(streams, MAX_STREAMS)) }),
   };
 }

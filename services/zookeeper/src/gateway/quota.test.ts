@@ -1,9 +1,13 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
+import { defaultsOf } from "@quorate/service/settings";
+
+import { settings } from "../settings.ts";
 import { Code } from "../state/errors.ts";
 import { create, type Operation, setData } from "../state/requests.fixture.ts";
 import { RawClient, serve } from "./server.fixture.ts";
+import { serverSettings, TREE_MEMORY_BYTES } from "./server-settings.ts";
 
 const data = "x".repeat(1_000_000);
 
@@ -39,4 +43,10 @@ test("access control lists count towards the limit of the tree", async (t) => {
     codes.push(...(await atOnce(t, port, [create(`/${i}`, { acl })])));
   }
   assert.equal(codes.at(-1), Code.quotaExceeded);
+});
+
+test("the tree's memory quota can be set, up to half of the heap", () => {
+  const quotaWith = (zookeeperMemoryBytes: number): number =>
+    serverSettings("n1", { ...defaultsOf(settings), zookeeperMemoryBytes }).treeMemoryBytes;
+  assert.deepEqual([0, 3000, 2 ** 36].map(quotaWith), [TREE_MEMORY_BYTES, 3000, TREE_MEMORY_BYTES]);
 });

@@ -17,8 +17,13 @@ import type { GatewaySettings } from "./gateway.ts";
 import type { PeerLink } from "./observer-traffic.ts";
 import type { Configuration, LogCounts } from "./view.ts";
 
-/** The memory quota for the tree that this member proposes to the cluster: half of the heap. */
+/** The highest memory quota for the tree: half of the heap. */
 export const TREE_MEMORY_BYTES: number = heapPart(1 / 2);
+
+/** Returns the memory quota for the tree that this member proposes to the cluster. */
+export function treeMemoryBytesOf({ zookeeperMemoryBytes }: Pick<ZooKeeperSettings, "zookeeperMemoryBytes">): number {
+  return Math.min(zookeeperMemoryBytes || Infinity, TREE_MEMORY_BYTES);
+}
 
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
@@ -88,7 +93,7 @@ export function serverSettings(server: string, given: ZooKeeperSettings = defaul
     // The tree may use half of the heap, and the rest is for requests, snapshots and watches.
     // NODE_OPTIONS=--max-old-space-size=MB changes the heap's size.
     treeBytes: given.zookeeperBytes,
-    treeMemoryBytes: TREE_MEMORY_BYTES,
+    treeMemoryBytes: treeMemoryBytesOf(given),
     watchBytes: TREE_MEMORY_BYTES / 2,
     maxPending: 1000,
     clock: systemClock,

@@ -10,7 +10,8 @@ import path from "node:path";
 import { ZooConfigError } from "../compat/config-error.ts";
 import type { ServerPlacement } from "../compat/place.ts";
 import type { ZooConfig } from "../compat/zoo-config.ts";
-import { TREE_MEMORY_BYTES } from "../gateway/server-settings.ts";
+import { TREE_MEMORY_BYTES, treeMemoryBytesOf } from "../gateway/server-settings.ts";
+import type { ZooKeeperSettings } from "../settings.ts";
 import type { ConvertedState } from "./choice.ts";
 import { readConverted, writeConverted } from "./conversion.ts";
 
@@ -38,7 +39,7 @@ export interface Rehearsal {
 export async function rehearse(
   config: ZooConfig,
   place: ServerPlacement,
-  quotaBytes: number,
+  quotas: Pick<ZooKeeperSettings, "zookeeperBytes" | "zookeeperMemoryBytes">,
   warn: (text: string) => void,
 ): Promise<Rehearsal> {
   const began = performance.now();
@@ -51,14 +52,18 @@ export async function rehearse(
       `the tree needs more than half of the heap: set NODE_OPTIONS=--max-old-space-size=${heap}`,
     );
   }
-  if (memoryBytes + storedBytes > quotaBytes) {
+  const maxMemoryBytes = treeMemoryBytesOf(quotas);
+  if (memoryBytes > maxMemoryBytes) {
+    throw new ZooConfigError(`the tree has ${memoryBytes} bytes in memory: set QUORATE_ZOOKEEPER_MEMORY_BYTES to more`);
+  }
+  if (memoryBytes + storedBytes > quotas.zookeeperBytes) {
     throw new ZooConfigError(`the tree has ${memoryBytes + storedBytes} bytes: set QUORATE_ZOOKEEPER_BYTES to more`);
   }
   const directory = fs.mkdtempSync(path.join(tmpdir(), "quorate-rehearsal-"));
   try {
     await writeConverted(config, { ...place, dataDir: path.join(directory, "quorate") }, converted, "delete");
     const names = fs.readdirSync(directory, { recursive: true, encoding: "utf8" });
-    const sizes = { memoryBytes, maxMemoryBytes: TREE_MEMORY_BYTES, diskBytes: 0 };
+    const sizes = { memoryBytes, maxMemoryBytes, diskBytes: 0 };
     for (const name of names) sizes.diskBytes += fs.statSync(path.join(directory, name)).size;
     const counts = { nodes: machine.tree.size, ephemerals: machine.tree.ephemerals, sessions: machine.sessions.size };
     return { files, state, ...counts, ...sizes, durationMs: performance.now() - began };
