@@ -111,6 +111,13 @@ const WAYS: Readonly<Record<string, (given: Given) => readonly [readonly string[
   },
 };
 
+/** For each way, how a message tells the user to take a setting away. */
+const REMOVALS: Readonly<Record<string, (name: string) => string>> = {
+  flag: () => "remove the flag",
+  variable: (name) => `unset ETCD_${name.replaceAll("-", "_").toUpperCase()}`,
+  "key of a file": (name) => `remove ${name} from etcd.yml`,
+};
+
 /** Changes to a directory with the files that the examples name. */
 function enterDirectory(t: TestContext): void {
   const before = process.cwd();
@@ -144,7 +151,7 @@ for (const [way, give] of Object.entries(WAYS)) {
     enterDirectory(t);
     for (const [name, flag] of FLAGS) {
       if (flag.type === "refused") {
-        const message = `--${name} is not supported: ${flag.remedy}`;
+        const message = `--${name} is not supported: ${flag.remedy}, and ${REMOVALS[way]!(name)}`;
         await assert.rejects(plan(...give({ [name]: "true" })), { message });
       } else if (flag.type === "internal") {
         const { notes } = await plan(...give({ [name]: String(flag.actual !== "true") }));
@@ -192,9 +199,21 @@ test("contradictory settings are refused", async (t) => {
     [{ "initial-cluster-state": "old" }, /new or existing/],
     [{ "initial-cluster": "default=http://a:1,default=http://b:1" }, /several URLs for default/],
     [{ "initial-advertise-peer-urls": "http://a:1,http://b:1" }, /members connect to only one/],
-    [{ "max-request-bytes": "104857600" }, /at most 50331648: a request must fit/],
   ] as const) {
     await assert.rejects(plan(...WAYS["flag"]!(given)), reason);
+  }
+});
+
+test("one message has all the changes that a configuration needs, spelled as the settings were given", async (t) => {
+  enterDirectory(t);
+  const published = { "enable-v2": "true", "max-request-bytes": "104857600" };
+  for (const [way, changes] of [
+    ["flag", /remove the flag; .* pass --max-request-bytes=50331648$/],
+    ["variable", /unset ETCD_ENABLE_V2; .* set ETCD_MAX_REQUEST_BYTES=50331648$/],
+    ["key of a file", /remove enable-v2 from etcd.yml; .* write "max-request-bytes: 50331648" in etcd.yml$/],
+  ] as const) {
+    await assert.rejects(plan(...WAYS[way]!(published)), changes);
+    await plan(...WAYS[way]!({ "max-request-bytes": "50331648" }));
   }
 });
 

@@ -40,8 +40,8 @@ const MEMORY_QUOTA = "quota-memory-bytes";
 const REFUSED: Readonly<Record<string, string>> = {
   "list the members in --initial-cluster": "discovery discovery-srv discovery-endpoints",
   "give clients the addresses of the members": "proxy",
-  "only the v3 API is served; remove the flag if no client uses v2": "enable-v2 enable-v2v3",
-  "no spans are exported; /metrics has the durations of calls": "enable-distributed-tracing",
+  "only the v3 API is served. Make sure that no client uses v2": "enable-v2 enable-v2v3",
+  "no spans are exported. Read the durations of calls from /metrics": "enable-distributed-tracing",
   "stop the previous process before you start the next one": "socket-reuse-port",
 };
 

@@ -5,6 +5,7 @@
 
 import { parseDuration } from "@quorate/service/settings";
 
+import { MAX_REQUEST_BYTES } from "../settings.ts";
 import { FLAGS, SWITCHES } from "./flags.ts";
 import { usage } from "./usage.ts";
 
@@ -22,10 +23,15 @@ const FALSE = new Set(["0", "f", "F", "false", "False", "FALSE"]);
 
 type Given = readonly (readonly [name: string, value: string])[];
 
+/** Where a setting was given, so that a message can spell a change in the way that the user has to make it. */
+type Source = { readonly type: "flag" | "variable" } | { readonly type: "file"; readonly path: string };
+
 /** The settings that were given, by the names of their flags without `experimental-`. */
 export class EtcdOptions {
   /** The values by flag name. A boolean flag has the value `true` or `false`. An empty value counts as not given. */
   readonly values: Map<string, string> = new Map();
+  /** For each given setting, its name as the user wrote it, and where. */
+  private readonly origins = new Map<string, readonly [given: string, source: Source]>();
   /** The given settings that have no effect, grouped by the reason. */
   private readonly unused = new Map<string, Set<string>>();
 
@@ -38,26 +44,36 @@ export class EtcdOptions {
 
   /**
    * Adds settings, and notes those that have no effect.
-   * @throws ServerError if a boolean flag has an invalid value, or if a flag is refused.
+   * @throws ServerError if a boolean flag has an invalid value, or if flags are refused. It then names all of those.
+   * @param sourceOf - Returns where a setting was given.
    */
-  add(settings: Given): void {
+  add(settings: Given, sourceOf: (name: string) => Source): void {
     for (const [given, text] of settings) {
       const name = given.replace(EXPERIMENTAL, "");
       if (SWITCHES.has(name) && !TRUE.has(text) && !FALSE.has(text)) {
         throw usage(`invalid boolean value "${text}" for -${given}`);
       }
       const value = SWITCHES.has(name) ? String(TRUE.has(text)) : text;
+      this.origins.set(name, [given, sourceOf(given)]);
       if (value === "") this.values.delete(name);
       else this.values.set(name, value);
     }
+    const refusals: string[] = [];
     for (const [name, value] of this.values) {
       const flag = FLAGS.get(name);
       if (flag === undefined) this.note(name, "not a setting of etcd");
       else if (flag.type === "internal" && flag.actual !== value) this.note(`--${name}`, flag.reason);
       else if (flag.type === "refused" && value !== "false" && value !== "off") {
-        throw usage(`--${name} is not supported: ${flag.remedy}`);
+        refusals.push(`--${name} is not supported: ${flag.remedy}, and ${this.removalOf(name)}`);
       }
     }
+    if ((this.number("max-request-bytes") ?? 0) > MAX_REQUEST_BYTES) {
+      const change = this.changeOf("max-request-bytes", MAX_REQUEST_BYTES);
+      refusals.push(
+        `--max-request-bytes is too high: a request must fit into one message between members, so ${change}`,
+      );
+    }
+    if (refusals.length > 0) throw usage(refusals.join("; "));
   }
 
   get(name: string): string | undefined {
@@ -108,6 +124,20 @@ export class EtcdOptions {
   note(setting: string, reason: string): void {
     this.unused.getOrInsert(reason, new Set()).add(setting);
   }
+
+  /** Tells the user how to remove a given setting. */
+  private removalOf(name: string): string {
+    const [given, source] = this.origins.get(name)!;
+    if (source.type === "file") return `remove ${given} from ${source.path}`;
+    return source.type === "flag" ? "remove the flag" : `unset ${variableOf(given)}`;
+  }
+
+  /** Tells the user how to change a given setting. */
+  private changeOf(name: string, value: number): string {
+    const [given, source] = this.origins.get(name)!;
+    if (source.type === "file") return `write "${given}: ${value}" in ${source.path}`;
+    return source.type === "flag" ? `pass --${given}=${value}` : `set ${variableOf(given)}=${value}`;
+  }
 }
 
 /**
@@ -134,9 +164,18 @@ export async function readEtcdOptions(
   const file = given.get("config-file") ?? "";
   given.delete("config-file");
   if (file !== "") for (const name of given.keys()) options.note(`--${name}`, `only the settings in ${file} are used`);
-  // The file's reader is imported on demand, because loading the YAML parser would slow down every start.
-  options.add(file === "" ? [...given] : (await import("./config-file.ts")).readConfigFile(file));
+  if (file === "") {
+    options.add([...given], (name) => ({ type: flags.some(([flag]) => flag === name) ? "flag" : "variable" }));
+  } else {
+    // The file's reader is imported on demand, because loading the YAML parser would slow down every start.
+    const { readConfigFile } = await import("./config-file.ts");
+    options.add(readConfigFile(file), () => ({ type: "file", path: file }));
+  }
   return options;
+}
+
+function variableOf(flag: string): string {
+  return `ETCD_${flag.replaceAll("-", "_").toUpperCase()}`;
 }
 
 function readFlags(args: readonly string[]): Given | undefined {

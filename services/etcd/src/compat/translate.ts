@@ -4,7 +4,7 @@ import path from "node:path";
 
 import { formatUrl, listenersAt, type ServerUrl } from "@quorate/net";
 
-import { type MemberFlags, MAX_REQUEST_BYTES } from "../settings.ts";
+import type { MemberFlags } from "../settings.ts";
 import { type LogRotation, logRotationOf } from "./log-rotation.ts";
 import { memberDirectory } from "./member-directory.ts";
 import type { EtcdOptions } from "./options.ts";
@@ -169,11 +169,6 @@ function memberOf(options: EtcdOptions, alias: string, urls: MemberUrls): Member
  * chosen for a file on disk, so it says nothing about how much fits into this member's memory.
  */
 function limitsOf(options: EtcdOptions): Flags {
-  if ((options.number("max-request-bytes") ?? 0) > MAX_REQUEST_BYTES) {
-    throw usage(
-      `--max-request-bytes must be at most ${MAX_REQUEST_BYTES}: a request must fit into one message between members`,
-    );
-  }
   const quota = options.number("quota-backend-bytes") ?? 0;
   const quotaBytes = String(quota < 0 ? MAX_QUOTA_BYTES : quota);
   const streams = options.number("max-concurrent-streams") ?? 0;

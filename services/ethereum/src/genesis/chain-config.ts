@@ -45,6 +45,9 @@ const FORKS = [
   "osakaTime",
 ];
 
+/** The hardforks after Osaka that change nothing but the blob limits (EIP-7892). */
+const BLOB_FORK = /^bpo\d+(time)?$/i;
+
 /** Ethereum's own blob limits, which are the only ones that this node runs. */
 const BLOB_SCHEDULE = {
   cancun: { target: 3, max: 6, baseFeeUpdateFraction: 3_338_477 },
@@ -78,7 +81,9 @@ export function readConfig(config: Section, timestamp: number): ChainConfig {
     ...readEngine(config),
   } as const;
   for (const [key, value, reason] of FIXED) config.only(key, value, reason);
-  checkBlobSchedule(config.section("blobSchedule"));
+  const schedule = config.section("blobSchedule");
+  refuseLaterForks(config, schedule);
+  checkBlobSchedule(schedule);
   // These two keys describe events in the history of Ethereum's main network. They mean nothing at block 0.
   config.flag("daoForkSupport");
   config.bytes("eip150Hash", 32);
@@ -101,6 +106,29 @@ function readForks(config: Section, timestamp: number): Pick<ChainConfig, "lastF
     lastFork = key;
   }
   return { lastFork, osakaTime: undefined };
+}
+
+/** Refuses the hardforks after Osaka, and tells the user what is lost by removing them. */
+function refuseLaterForks(config: Section, schedule: Section | undefined): void {
+  const keysOf = (pattern: RegExp): readonly string[] => {
+    const take = (section: Section | undefined, prefix: string): readonly string[] => {
+      const keys = section?.keys.filter((key) => pattern.test(key)) ?? [];
+      for (const key of keys) section?.take(key);
+      return keys.map((key) => prefix + key);
+    };
+    return [...take(config, ""), ...take(schedule, "blobSchedule.")];
+  };
+  const refuse = (keys: readonly string[], loss: string): void => {
+    if (keys.length > 0) config.refuse(keys.join(", config."), `must be removed: ${loss}`);
+  };
+  const most = BLOB_SCHEDULE.osaka.max;
+  refuse(keysOf(BLOB_FORK), `BPO hardforks change only the blob limits, and a block here has at most ${most} blobs`);
+  refuse(keysOf(/^amsterdam(time)?$/i), "this node runs no hardfork after Osaka");
+}
+
+/** Whether a file's chain has no base fee, because its last hardfork comes before London. */
+export function isBeforeLondon({ lastFork }: ChainConfig): boolean {
+  return lastFork !== undefined && FORKS.indexOf(lastFork) < FORKS.indexOf("londonBlock");
 }
 
 function readTransitions(section: Section | undefined): readonly ChainTransition[] {

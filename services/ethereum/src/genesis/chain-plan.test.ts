@@ -86,7 +86,13 @@ test("the validators of extraData are found for every length of their list", () 
 test("a key that cannot be honoured is refused by its name", () => {
   const cases: readonly (readonly [object, RegExp])[] = [
     [{ config: { chainID: 1, chainId: 2 } }, /config\.chainId appears twice/],
-    [{ config: { londonBlock: 0 } }, /last hardfork is config\.londonBlock.*--hardfork prague/],
+    [{ config: { londonBlock: 0 } }, /last hardfork is config\.londonBlock.*--hardfork prague.* gas$/],
+    [{ config: { berlinBlock: 0 } }, /last hardfork is config\.berlinBlock.*--hardfork prague.*also pass --free-gas$/],
+    [{ config: { berlinBlock: 0, zeroBaseFee: true } }, /last hardfork is config\.berlinBlock.* million gas$/],
+    [
+      { config: { osakaTime: 0, bpo1Time: 0, bpo2Time: 9, blobSchedule: { bpo1: { max: 15 } } } },
+      /: config\.bpo1Time, config\.bpo2Time, config\.blobSchedule\.bpo1 must be removed: .* only the blob limits[^;]*$/,
+    ],
     [{ config: { londonBlock: 5, osakaTime: 0 } }, /config\.londonBlock must be 0/],
     [{ config: { osakaTime: 9 }, timestamp: 8 }, /must begin with Prague/],
     [{ config: { pragueTime: 0, osakaTime: 9, clique: {} } }, /need --chain bft/],
@@ -96,7 +102,10 @@ test("a key that cannot be honoured is refused by its name", () => {
     [{ config: { transitions: { qbft: [{ block: 5, blockreward: 1 }] } } }, /blockreward is not supported/],
     [{ config: { transitions: { qbft: [{ block: 5, gaslimit: 1 }] } } }, /gaslimit is 1, but must be from 21000/],
     [{ config: { transitions: { clique: [] } } }, /transitions\.clique is not supported/],
-    [{ config: { bpo1Time: 0, isQuorum: true } }, /config\.bpo1Time is not .*config\.isQuorum is not/],
+    [
+      { config: { amsterdamTime: 0, isQuorum: true } },
+      /config\.amsterdamTime must be removed.*config\.isQuorum is not/,
+    ],
     [{ config: { ethash: {} } }, /config\.ethash .*proof-of-work/],
     [{ config: { clique: {}, qbft: {} } }, /config\.qbft is a second/],
     [{ config: { clique: { period: 0 } } }, /config\.clique\.period is 0/],

@@ -8,6 +8,7 @@ import { reasonOf, ServerError } from "@quorate/service/settings";
 
 import type { Genesis } from "../execution/genesis-state.ts";
 import { chainKindOf, type EthereumSettings } from "../settings.ts";
+import { isBeforeLondon } from "./chain-config.ts";
 import { type GenesisFile, readGenesisFile } from "./genesis-file.ts";
 import { isObject } from "./section.ts";
 import {
@@ -134,9 +135,12 @@ function validatorsOf({ validators }: EthereumSettings, file: GenesisFile): read
 function rulesOf(given: EthereumSettings, file: GenesisFile): ExecutionParameters {
   const hardfork = agreed("--hardfork", given.hardfork, "config", file.hardfork);
   if (hardfork === undefined && file.lastFork !== undefined) {
+    const getsFee = isBeforeLondon(file) && !given.freeGas && file.freeGas !== true;
+    const fee = ". The chain then has a base fee, which came with London: to do without one, also pass --free-gas";
     refuse(
       `the genesis file's last hardfork is config.${file.lastFork}, but this node runs only Prague and Osaka: ` +
-        'add "pragueTime": 0 to config, or pass --hardfork prague; osaka works too, and limits a transaction to 16.7 million gas',
+        'add "pragueTime": 0 to config, or pass --hardfork prague; osaka works too, and limits a transaction to 16.7 million gas' +
+        (getsFee ? fee : ""),
     );
   }
   if (file.osakaTime !== undefined && hardfork !== "prague") {

@@ -104,7 +104,7 @@ test("errors name the file and the key", (t) => {
   const secured = `${ENSEMBLE}sslQuorum=true\nssl.quorum.`;
   assert.throws(attempt(`${secured}crl=true`), /whether a certificate is revoked/);
   assert.throws(attempt(`${ENSEMBLE}quorum.auth.enableSasl=true`), /needs -Djava\.security/);
-  assert.throws(attempt(`${ENSEMBLE}jute.maxbuffer=60000000`), /must be at most 50266112: /);
+  assert.throws(attempt(`${ENSEMBLE}jute.maxbuffer=60000000`), /write jute.maxbuffer=50266112 in zoo.cfg/);
   assert.throws(attempt(`${ENSEMBLE}quorate.engine=vsr`), /use zab, raft or paxos/);
   assert.throws(attempt(`${ENSEMBLE}enforce.auth.enabled=true`), /needs enforce\.auth\.schemes/);
   assert.throws(attempt(`${ENSEMBLE}secureClientPort=1`), /needs ssl\.keyStore\.location/);

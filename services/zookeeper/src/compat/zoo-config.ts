@@ -151,7 +151,7 @@ function readLimits(settings: Settings, servers: number): Flags {
   const packetBytes = settings.number("jute.maxbuffer", 0xfffff);
   if (packetBytes > MAX_PACKET_BYTES) {
     throw new ZooConfigError(
-      `jute.maxbuffer must be at most ${MAX_PACKET_BYTES}: a request must fit into one message between servers`,
+      `jute.maxbuffer is ${packetBytes}, but a request must fit into one message between servers: write jute.maxbuffer=${MAX_PACKET_BYTES} in zoo.cfg, which overrides the JVM's options`,
     );
   }
   const outstanding = settings.number("globalOutstandingLimit", 1000);
