@@ -465,6 +465,7 @@ export class RunningNode {
       view: this.view,
       registry: supervisor.registry,
       serviceChanges: () => supervisor.changes,
+      outage: () => supervisor.outage,
       operations: () => {
         const own = [...this.services.values()].flatMap((service) => service.operations ?? []);
         if (independence !== undefined) return [...refusedChanges(changes, independence), backup, ...own];

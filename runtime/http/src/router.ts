@@ -25,6 +25,11 @@ export interface RouterOptions {
    * other route takes.
    */
   readonly routes: () => ReadonlyMap<string, Route>;
+  /**
+   * Returns why some routes are missing for now, or undefined if none is. A path without a route then gets
+   * status 503, because a client would take 404 to mean that the thing which it asked for does not exist.
+   */
+  readonly outage?: () => string | undefined;
   /** Headers of all responses. */
   readonly headers?: Readonly<Record<string, string>>;
   /**
@@ -42,7 +47,7 @@ const NO_ROOM = json(503, {
 });
 
 /** The handler of an HTTP port. It refuses requests from pages of other sites. */
-export function router({ routes, headers, hostNames, unreadBytes }: RouterOptions): HttpHandler {
+export function router({ routes, outage, headers, hostNames, unreadBytes }: RouterOptions): HttpHandler {
   const unread = new UnreadResponses(unreadBytes);
   return async (request, response) => {
     const known = routes();
@@ -50,7 +55,7 @@ export function router({ routes, headers, hostNames, unreadBytes }: RouterOption
     const refusal = (route?.method === "ANY" ? foreignHost : foreignOrigin)(request, hostNames);
     const wanted =
       refusal === undefined
-        ? await answerTo(request, route, known).catch((error: unknown) => {
+        ? await answerTo(request, route, known, outage).catch((error: unknown) => {
             return json(500, { error: messageOf(error) });
           })
         : json(403, { error: refusal });
@@ -73,8 +78,11 @@ async function answerTo(
   request: IncomingMessage,
   route: Route | undefined,
   routes: ReadonlyMap<string, Route>,
+  outage: RouterOptions["outage"],
 ): Promise<HttpResponse> {
   if (route === undefined) {
+    const error = outage?.();
+    if (error !== undefined) return json(503, { error, code: "unavailable" });
     return json(404, { error: `${pathOf(request)} does not exist`, paths: [...routes.keys()] });
   }
   if (takes(route, request)) return route.answer(request);

@@ -14,6 +14,8 @@ export type AcceptUpgrade = (request: IncomingMessage, socket: Socket, head: Buf
 export interface UpgradeOptions {
   /** Returns the handlers by path, and is called for each request. `/a` matches `/a` and everything below it. */
   readonly upgrades: () => readonly (readonly [path: string, accept: AcceptUpgrade])[];
+  /** Returns why some handlers are missing for now, or undefined if none is. Unknown paths then get status 503. */
+  readonly outage?: () => string | undefined;
   /**
    * Returns the host names that requests may use, in addition to this server's IP addresses. It is called for each
    * request. By default any name is accepted, except on a loopback address.
@@ -21,11 +23,13 @@ export interface UpgradeOptions {
   readonly hostNames?: () => readonly string[];
 }
 
-export function upgradeRouter({ upgrades, hostNames }: UpgradeOptions): AcceptUpgrade {
+export function upgradeRouter({ upgrades, outage, hostNames }: UpgradeOptions): AcceptUpgrade {
   return (request, socket, head) => {
     const [path = "/"] = (request.url ?? "/").split("?", 1);
     const found = upgrades().find(([start]) => path === start || path.startsWith(`${start}/`));
     if (found === undefined) {
+      const reason = outage?.();
+      if (reason !== undefined) return refuseUpgrade(socket, "503 Service Unavailable", reason);
       const paths = upgrades()
         .map(([start]) => start)
         .join(" ");

@@ -102,14 +102,14 @@ export class HttpPorts {
   }
 
   private create(rights: Pick<RoutesOptions, "operations" | "areViewsOpen">, tls?: PortTls): HttpPort {
-    const { services, hostNames, warnings } = this.options;
+    const { services, outage, hostNames, warnings } = this.options;
     const views = () => [...services.values()].flatMap((each) => each.views ?? []);
     const serviceRoutes = () => [...services.values()].flatMap((each) => Array.from(each.routes ?? []));
     const upgrades = () => [...services.values()].flatMap((each) => Array.from(each.upgrades ?? []));
     const port = new HttpPort({
       requestMs: REQUEST_MS,
       handler: routes({ ...this.options, ...rights, serviceRoutes, views }),
-      onUpgrade: upgradeRouter({ upgrades, hostNames }),
+      onUpgrade: upgradeRouter({ upgrades, outage, hostNames }),
       limits: { connections: CONNECTIONS },
       warnings,
       tls,

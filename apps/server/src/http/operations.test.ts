@@ -57,6 +57,7 @@ async function serve(
     history: { read: unused },
     view: { report: unused, histories: unused },
     registry: { contentType: "text/plain; version=0.0.4; charset=utf-8", metrics: unused },
+    outage: () => undefined,
     serviceChanges: () => ofLaterServices.length,
     serviceRoutes: () => [],
     views: () => [],

@@ -28,6 +28,7 @@ async function serve(t: TestContext, failures: Readonly<Record<string, string>> 
     history: { read: unused },
     view: { report: unused, histories: unused },
     registry: { contentType: "text/plain; version=0.0.4; charset=utf-8", metrics: unused },
+    outage: () => undefined,
     serviceChanges: () => 0,
     serviceRoutes: () => [],
     views: () => [],

@@ -23,6 +23,8 @@ export interface RoutesOptions {
   readonly registry: Pick<NodeMetrics["registry"], "metrics" | "contentType">;
   /** A counter that increases whenever a service starts or fails. The routing table is rebuilt when it changes. */
   readonly serviceChanges: () => number;
+  /** Returns why some routes are missing, while a service is starting or has failed. */
+  readonly outage: () => string | undefined;
   readonly operations: () => readonly Operation[];
   readonly views: () => readonly View[];
   /**
@@ -64,6 +66,7 @@ export function routes(options: RoutesOptions): HttpHandler {
       known = new Map([...options.serviceRoutes(), ...table, ...changes, ...viewRoutes(options)]);
       return known;
     },
+    outage: options.outage,
     headers: PAGE_HEADERS,
     hostNames,
   });
@@ -88,12 +91,12 @@ function viewRoutes(options: RoutesOptions): readonly (readonly [string, Route])
  * is for a node with `--join-as`, and needs an operator's credential as it does on the HTTP port.
  */
 export function memberRoutes(options: NodeRoutes): HttpHandler {
-  const { operations, rules, hostNames } = options;
+  const { operations, outage, rules, hostNames } = options;
   const claims = (): readonly (readonly [string, Route])[] => {
     const found = operations().filter(({ path }) => path === "/members/claim" || path === "/members/add");
     return found.map((each) => [each.path, operationRoute({ ...each, isOpen: each.path === "/members/claim" }, rules)]);
   };
-  return router({ routes: () => new Map([...reports(options), ...claims()]), hostNames });
+  return router({ routes: () => new Map([...reports(options), ...claims()]), outage, hostNames });
 }
 
 function reports({

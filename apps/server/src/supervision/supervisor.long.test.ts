@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { type IncomingMessage, request as httpRequest } from "node:http";
 import { test, type TestContext } from "node:test";
 
 import { CellServer } from "@quorate/chubby-protocol";
@@ -10,9 +12,9 @@ import { RunningNode } from "../running-node.ts";
 import { nodeSettings } from "../settings/node-settings.ts";
 import type { NodeReport } from "../status/report-schema.ts";
 
-async function start(t: TestContext, services: string) {
+async function start(t: TestContext, services: string, more = {}) {
   const dataDir = temporaryDirectory(t);
-  const flags = { name: "n1", dataDir, portBase: 0, logLevel: "silent", services, chain: "dev" };
+  const flags = { name: "n1", dataDir, portBase: 0, logLevel: "silent", services, chain: "dev", ...more };
   const node = new RunningNode({ settings: nodeSettings({ flags }), onFatal: assert.ifError });
   atEnd(t, () => node.stop());
   const addresses = await node.start();
@@ -25,7 +27,7 @@ async function start(t: TestContext, services: string) {
     return (await fetch(url, { method: "POST", body })).text();
   };
   await serves();
-  return { node, get, status, serves, etcd };
+  return { node, http: addresses["http"], get, status, serves, etcd };
 }
 
 /** Makes the next command of a service throw. */
@@ -61,6 +63,21 @@ test("an error in a gateway's timer fails only that service", async (t) => {
   await until("chubby has failed", async () => (await failures("chubby")) === "1");
   await serves();
   assert.equal(await failures("etcd"), "0");
+});
+
+test("the paths of a service that is down get status 503, so that no client takes its data for missing", async (t) => {
+  const { node, http } = await start(t, "etcd,documents", { documentsAnonymous: true });
+  const statusOf = async (path: string, headers = {}): Promise<number | undefined> => {
+    const request = httpRequest(`http://${http}${path}`, { headers, agent: false }).end();
+    const [response] = (await once(request, "response")) as [IncomingMessage];
+    response.destroy();
+    return response.statusCode;
+  };
+  const upgrade = { Connection: "Upgrade", Upgrade: "websocket" };
+  assert.deepEqual([await statusOf("/nothing"), await statusOf("/nothing", upgrade)], [404, 404]);
+  node.failService("documents", Object.assign(new Error("a bug"), { isPermanent: true }));
+  assert.deepEqual([await statusOf("/documents/a"), await statusOf("/documents/a", upgrade)], [503, 503]);
+  assert.equal(await statusOf("/status"), 200);
 });
 
 test("a service that has failed for good is reported, and the others serve", async (t) => {

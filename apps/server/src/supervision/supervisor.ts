@@ -61,6 +61,16 @@ export class Supervisor {
     return Object.fromEntries(pairs);
   }
 
+  /** Names the services that are starting or have failed, for a client's error. Undefined if all are running. */
+  get outage(): string | undefined {
+    const names = this.all
+      .keys()
+      .filter((name) => !this.services.has(name))
+      .toArray();
+    if (names.length === 0) return undefined;
+    return `this node is not serving ${names.join(" and ")} right now: try again, or use another node`;
+  }
+
   /** Fetches fresh stats from the services that run in worker threads, and resolves to their metrics. */
   async refresh(): Promise<string> {
     const all = Array.from(this.services.values(), async ({ refresh }) => refresh?.() ?? "");
