@@ -60,7 +60,8 @@ export async function readText(request: IncomingMessage, maxBytes: number): Prom
 }
 
 /**
- * Reads a body of at most `maxBytes` into one buffer.
+ * Reads a body of at most `maxBytes` into one buffer. A process with little memory has a lower limit, because one body
+ * may take only half of the budget for all of them.
  * @param longMs - Timeout for the rest of a body once it has exceeded 16 KiB.
  */
 export function readBytes(
@@ -69,6 +70,7 @@ export function readBytes(
   longMs: number = LONG_MS,
 ): Promise<Buffer | BodyFailure> {
   if (request.destroyed) return Promise.resolve(ABORTED);
+  const limit = Math.min(maxBytes, Math.floor(partial.total / 2));
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     let bytes = 0;
@@ -88,7 +90,7 @@ export function readBytes(
     const refuse = (status: number, error: string): void => finish({ status, error });
     const onData = (chunk: Buffer): void => {
       bytes += chunk.length;
-      if (bytes > maxBytes) return refuse(413, `the body is longer than ${maxBytes} bytes`);
+      if (bytes > limit) return refuse(413, `the body is longer than ${limit} bytes`);
       chunks.push(chunk);
       if (bytes <= SHORT_BYTES) return;
       if (!partial.take(bytes - held, held)) {

@@ -6,7 +6,7 @@
 import { randomInt } from "node:crypto";
 
 import { ValueLost } from "@quorate/consensus";
-import { contentOf, diffUpdate, type Doc, type Json, mergeUpdates, textOf, writeContent } from "@quorate/crdt/document";
+import { contentOf, diffUpdate, type Doc, type Json, mergeUpdates, textOf } from "@quorate/crdt/document";
 import { type HttpResponse, json } from "@quorate/http";
 
 import type { Editable, Send } from "../client/content.ts";
@@ -23,18 +23,27 @@ import type { DocumentStore } from "../state/document-store.ts";
 import { differenceOf, replacing } from "../state/restoring.ts";
 import type { Author } from "../state/revocations.ts";
 import { type LoadFailure, unreached } from "../storage/loading.ts";
+import { JsonBodies, JsonTooLarge } from "./json-body.ts";
 
 export interface ContentRequest {
   readonly name: string;
   readonly query: URLSearchParams;
-  /** An update to apply, JSON text to write, or undefined for a read. */
-  readonly body?: Uint8Array | string | undefined;
-  /** Whether the update in `body` is a whole document that replaces the content, instead of being merged into it. */
-  readonly isReplacement?: boolean;
+  /**
+   * What to write, or undefined for a read. It stays encoded while the request waits, because bytes take no room in the
+   * heap.
+   */
+  readonly body?: Uint8Array | undefined;
+  /**
+   * What `body` is: an update to merge, which is the default, or a whole document or JSON that replaces the content.
+   */
+  readonly format?: "update" | "document" | "json";
   readonly author?: Author | undefined;
 }
 
 type Answer = HttpResponse & { readonly body: string | Uint8Array };
+
+/** Computes an update from a document's present state, or refuses the request. */
+type Change = (doc: Doc) => Uint8Array | Answer;
 
 const STATUS = {
   damaged: 410,
@@ -60,6 +69,7 @@ const FORMS: Readonly<Record<string, (doc: Doc, root: string | undefined) => Ans
 export class ContentRequests {
   private readonly documents: DocumentStore;
   private readonly gateway: DocumentGateway;
+  private readonly json: JsonBodies;
   /**
    * The callbacks of the requests that wait for authentication or for their document to load. It is undefined after
    * {@link close}.
@@ -71,6 +81,7 @@ export class ContentRequests {
   constructor(documents: DocumentStore, gateway: DocumentGateway) {
     this.documents = documents;
     this.gateway = gateway;
+    this.json = new JsonBodies(documents.openLimit);
   }
 
   /**
@@ -87,7 +98,8 @@ export class ContentRequests {
       const failure = await this.unlessClosed<LoadFailure | undefined>((reply) => opener.load(name, reply, context));
       if (failure?.type === "damaged") return refusal("damaged", failure.reason);
       if (failure !== undefined) return refusal("unavailable", failure.reason);
-      return this.answer({ name, query, body, author });
+      if (typeof body !== "string") return this.answer({ name, query, body, author });
+      return this.answer({ name, query, body: Buffer.from(body), format: "json", author });
     };
   }
 
@@ -106,11 +118,12 @@ export class ContentRequests {
   /** Answers a request. The client must have been admitted, and the request checked with {@link faultOf}. */
   async answer(request: ContentRequest): Promise<Answer> {
     try {
-      const { body } = request;
+      const { body, format } = request;
       if (body === undefined) return this.read(request);
-      if (typeof body === "string") return await this.writeJson(request, body);
-      return await (request.isReplacement === true ? this.replace(request, body) : this.apply(request, body));
+      if (format === "json") return await this.writeJson(request, body);
+      return await (format === "document" ? this.replace(request, body) : this.apply(request, body));
     } catch (error) {
+      if (error instanceof JsonTooLarge) return { ...refusal("badRequest", error.message), status: 413 };
       if (isInvalid(error)) return refusal("badRequest", error.message);
       if (!(error instanceof ValueLost)) throw error;
       const { whenFetched } = error;
@@ -139,33 +152,36 @@ export class ContentRequests {
   }
 
   /** Changes a document to match the given JSON, by storing the difference. */
-  private async writeJson(request: ContentRequest, text: string): Promise<Answer> {
-    let content: Json;
-    try {
-      content = JSON.parse(text) as Json;
-    } catch (error) {
-      return refusal("badRequest", `the body is not JSON: ${(error as Error).message}`);
-    }
-    if (request.query.get("as") === "editable") return this.writeFromBase(request, content);
-    return this.write(request, (doc) => changeTo(content, doc.encode()));
+  private writeJson(request: ContentRequest, body: Uint8Array): Answer | Promise<Answer> {
+    if (request.query.get("as") === "editable") return this.writeFromBase(request, this.json.parse(body));
+    return this.write(request, (doc) => this.changeTo(this.json.parse(body), doc.encode()));
+  }
+
+  /** Returns the update that gives this content to the document that `state` encodes. */
+  private changeTo(content: Json, state: Uint8Array): Uint8Array {
+    return differenceOf(state, randomInt(1, 2 ** 32), (copy) => this.json.write(copy, content));
   }
 
   /**
    * Gives a document exactly the content of the document that `state` encodes, with the same edit as
    * `documents.replace`.
    */
-  private async replace(request: ContentRequest, state: Uint8Array): Promise<Answer> {
-    let wanted: Doc;
-    try {
-      const fault = this.gateway.editing.faultOfCopy(state);
-      if (fault !== undefined) return answerOf(fault);
-      wanted = copyOf(state);
-    } catch (error) {
-      if (!isInvalid(error)) throw error;
-      return refusal("badRequest", `the content is not a Yjs update that can be imported: ${error.message}`);
-    }
-    if (wanted.isWaiting) return refusal("badRequest", "the update is only a part of a document: send a whole export");
-    return this.write(request, (doc) => replacing(doc, wanted, randomInt(1, 2 ** 32)));
+  private replace(request: ContentRequest, state: Uint8Array): Promise<Answer> {
+    // Decode the document only when its turn has come, so that the heap never holds those of several requests.
+    return this.write(request, (doc) => {
+      let wanted: Doc;
+      try {
+        const fault = this.gateway.editing.faultOfCopy(state);
+        if (fault !== undefined) return answerOf(fault);
+        wanted = copyOf(state);
+      } catch (error) {
+        if (!isInvalid(error)) throw error;
+        return refusal("badRequest", `the content is not a Yjs update that can be imported: ${error.message}`);
+      }
+      if (wanted.isWaiting)
+        return refusal("badRequest", "the update is only a part of a document: send a whole export");
+      return replacing(doc, wanted, randomInt(1, 2 ** 32));
+    });
   }
 
   /**
@@ -173,7 +189,7 @@ export class ContentRequests {
    * writes compute their updates from the same state, the log refuses the second, which starts again. To keep that
    * rare, those of this node take turns.
    */
-  private async write(request: ContentRequest, change: (doc: Doc) => Uint8Array): Promise<Answer> {
+  private async write(request: ContentRequest, change: Change): Promise<Answer> {
     const { name } = request;
     const earlier = this.writes.get(name);
     const run = async (): Promise<Answer> => {
@@ -190,11 +206,12 @@ export class ContentRequests {
     }
   }
 
-  private async writeNow(request: ContentRequest, change: (doc: Doc) => Uint8Array): Promise<Answer> {
+  private async writeNow(request: ContentRequest, change: Change): Promise<Answer> {
     const [{ name }, { editing }] = [request, this.gateway];
     while (this.waiting !== undefined) {
       if (this.documents.documents.get(name)?.isUnloaded === true) return unloaded();
       const update = change(this.documents.read(name));
+      if (!(update instanceof Uint8Array)) return update;
       if (!editing.isDeleted(name) && editing.includes(name, update)) return jsonAnswer(200, { isWaiting: false });
       const outcome = await new Promise<EditOutcome | undefined>((reply) =>
         editing.write(editOf(request, update), reply),
@@ -205,7 +222,7 @@ export class ContentRequests {
   }
 
   /** Stores the difference between the state that the client has read and its JSON, as an edit made on that state. */
-  private async writeFromBase(request: ContentRequest, body: Json): Promise<Answer> {
+  private writeFromBase(request: ContentRequest, body: Json): Answer | Promise<Answer> {
     // The cast is safe, because any JSON value but null can be asked for properties, and both of them are checked.
     const { base, content } = (body ?? {}) as Partial<Editable>;
     if (typeof base !== "string" || content === undefined) {
@@ -217,7 +234,7 @@ export class ContentRequests {
     // The base may have edits that the database has lost in a failover since. They are stored along with the
     // difference, which would otherwise stay invisible.
     const missing = diffUpdate(state, this.documents.read(request.name).stateVector());
-    return this.apply(request, mergeUpdates([missing, changeTo(content, state)]));
+    return this.apply(request, mergeUpdates([missing, this.changeTo(content, state)]));
   }
 
   private read({ name, query }: ContentRequest): Answer {
@@ -250,11 +267,6 @@ export class ContentRequests {
 
 function editOf({ name, query, author }: ContentRequest, update: Uint8Array): Edit {
   return { name, schema: Number(query.get("schema")), isFirst: true, update, author };
-}
-
-/** Returns the update that gives this content to the document that `state` encodes. */
-function changeTo(content: Json, state: Uint8Array): Uint8Array {
-  return differenceOf(state, randomInt(1, 2 ** 32), (copy) => writeContent(copy, content));
 }
 
 function answerOf(outcome: EditOutcome): Answer {

@@ -169,3 +169,16 @@ test("JSON that is not UTF-8 is refused, and the text stays", async (t) => {
   assert.match(await response.text(), /not UTF-8/);
   assert.equal(await as("ann").text("a"), "tea");
 });
+
+test("updates that arrive together cannot take a document beyond its limit", async (t) => {
+  const { server, documents } = await start(t);
+  t.mock.getter(documents, "openLimit", () => 1_000_000);
+  const send = server.trusted("ann");
+  const patch = async (): Promise<number> => {
+    const doc = new Y.Doc();
+    doc.getArray("rows").push(Array.from({ length: 3000 }, () => ({})));
+    return (await send("a", new URLSearchParams(), Y.encodeStateAsUpdate(doc))).status;
+  };
+  assert.deepEqual(await Promise.all([patch(), patch(), patch()]), [200, 200, 504]);
+  assert.equal(await patch(), 400);
+});

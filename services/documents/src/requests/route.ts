@@ -81,11 +81,9 @@ async function answerAllowed(
   }
   const failure = await requests.catchUp(name);
   if (failure !== undefined) return refusalOf(failure);
-  const isReplacement = method === "PUT" && query.get("as") === "update";
-  const isJson = method === "PUT" && !isReplacement;
-  if (isJson && !isUtf8(update)) return refusal("badRequest", "the body is not UTF-8 text");
-  const body = isJson ? new TextDecoder().decode(update) : update;
-  return requests.answer({ name, query, body, isReplacement, author: admitted.author });
+  const format = method === "PATCH" ? "update" : query.get("as") === "update" ? "document" : "json";
+  if (format === "json" && !isUtf8(update)) return refusal("badRequest", "the body is not UTF-8 text");
+  return requests.answer({ name, query, body: update, format, author: admitted.author });
 }
 
 /** Returns the answer for a client that was not admitted, or that wants to write but may only read. */

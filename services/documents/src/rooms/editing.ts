@@ -3,7 +3,7 @@
  * and submitted to the log, and count as stored once they are committed.
  */
 
-import { checkCost, Doc, DocumentError, type Effect, effectOf, fitsInto, includes } from "@quorate/crdt/document";
+import { checkCost, Doc, DocumentError, type Effect, effectOf, includes, memoryFor } from "@quorate/crdt/document";
 import type { Clock, Outcome, Quota } from "@quorate/service";
 
 import { type DocumentLog, isRefused } from "../log/log.ts";
@@ -37,6 +37,11 @@ const SHORT_BYTES = 8 << 20;
  */
 const COPY_RATIO = 8;
 const UNKNOWN: EditOutcome = { type: "unknown", reason: "the edits could not be stored in time" };
+/** The client sends such an edit again, and it then either fits or is refused for good. */
+const CROWDED: EditOutcome = {
+  type: "unknown",
+  reason: "the edits that are being stored leave no room for this one in the document: try again",
+};
 const OVERTAKEN: EditOutcome = { type: "unknown", reason: "the log was moved while the edits were being stored" };
 /**
  * The most work that merging one edit may take, counted in comparisons with concurrent insertions. An edit that might
@@ -68,6 +73,8 @@ export class Editing {
   private readonly count: (outcome: EditOutcome["type"]) => void;
   /** The edits collected since the last submission. Each inner array must stay together in one command. */
   private readonly gathered: Submitted[][] = [];
+  /** For each document, the memory that the edits without an outcome will add to it. */
+  private readonly growth = new Map<string, number>();
   private submittedMs = -Infinity;
   /** Number of commands with edits that have no outcome yet. */
   private running = 0;
@@ -130,7 +137,9 @@ export class Editing {
   faultOfCopy(update: Uint8Array): StoreOutcome | undefined {
     const [refusal, empty] = [this.quotaFault(update.length), new Doc({ client: 0 })];
     if (refusal !== undefined) return refusal;
-    if (!fitsInto(empty, update, this.documents.openLimit)) return { type: "invalid", reason: TOO_LARGE };
+    const { openLimit } = this.documents;
+    const { decodedBytes, addedBytes } = memoryFor(empty, update, openLimit);
+    if (Math.max(decodedBytes, addedBytes) > openLimit) return { type: "invalid", reason: TOO_LARGE };
     checkCost(empty, update, SCAN_STEPS);
     return undefined;
   }
@@ -148,12 +157,12 @@ export class Editing {
       this.count(outcome.type);
       onOutcome(outcome);
     };
-    const refusal = this.quotaFault(edit.update.length) ?? this.faultOf(edit);
-    if (refusal !== undefined) return finish(refusal);
+    const added = this.admit(edit);
+    if (typeof added !== "number") return finish(added);
     const restores = this.documents.documents.get(edit.name)?.restores ?? 0;
-    this.quota.reserve(edit.update.length);
     this.log.execute({ type: "write", ...edit, restores }, (outcome) => {
       this.quota.release(edit.update.length);
+      this.grow(edit.name, -added);
       if (this.isTooLate(edit)) finish(OVERTAKEN);
       else if (isRefused(outcome, "conflict")) onOutcome(undefined);
       else finish(outcome.type === "done" && outcome.result.type !== "edits" ? outcomeOf(outcome.result) : UNKNOWN);
@@ -168,13 +177,13 @@ export class Editing {
     const accepted: Submitted[] = [];
     try {
       for (const { edit, onOutcome } of edits) {
+        const added = this.admit(edit);
         const finish = (outcome: EditOutcome): void => {
+          if (typeof added === "number") this.grow(edit.name, -added);
           this.count(outcome.type);
           onOutcome(outcome);
         };
-        const refusal = this.quotaFault(edit.update.length) ?? this.faultOf(edit);
-        if (refusal !== undefined) return finish(refusal);
-        this.quota.reserve(edit.update.length);
+        if (typeof added !== "number") return finish(added);
         accepted.push({ edit, onOutcome: finish });
       }
     } finally {
@@ -187,11 +196,35 @@ export class Editing {
 
   /**
    * Whether an update is short enough that it could be a client's copy of the whole document. A much longer update is
-   * not worth decoding to compare it with the document.
+   * not worth decoding to compare it with the document, and neither is one that would not fit into memory.
    */
   private mayBeCopy(name: string, update: Uint8Array): boolean {
     const bytes = this.documents.documents.get(name)?.bytes ?? 0;
-    return update.length <= SHORT_BYTES + COPY_RATIO * bytes;
+    if (update.length > SHORT_BYTES + COPY_RATIO * bytes) return false;
+    const { openLimit } = this.documents;
+    return memoryFor(this.read(name), update, openLimit).decodedBytes <= openLimit;
+  }
+
+  /**
+   * Checks an edit, and reserves its share of the quota and of its document's memory. Returns the reserved memory in
+   * bytes, or the failure. Without the reservation, edits that arrive together would all be checked against the same
+   * state of their document.
+   */
+  private admit(edit: Edit): number | EditOutcome {
+    const { name, update } = edit;
+    const refusal = this.quotaFault(update.length) ?? this.faultOf(edit);
+    if (refusal !== undefined) return refusal;
+    const { addedBytes } = memoryFor(this.read(name), update);
+    if (addedBytes > 0 && addedBytes + (this.growth.get(name) ?? 0) > this.documents.roomIn(name)) return CROWDED;
+    this.quota.reserve(update.length);
+    this.grow(name, addedBytes);
+    return addedBytes;
+  }
+
+  private grow(name: string, bytes: number): void {
+    const total = (this.growth.get(name) ?? 0) + bytes;
+    if (total > 0) this.growth.set(name, total);
+    else this.growth.delete(name);
   }
 
   /**

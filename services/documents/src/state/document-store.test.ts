@@ -305,6 +305,22 @@ test("an open document's memory is estimated from its structure, and an edit tha
   assert.match(store.sizeFault("d", maps(300), 0), /split it/);
 });
 
+test("content that takes next to nothing on disk still counts as what it takes in memory", () => {
+  const objects = (): Uint8Array => {
+    const doc = new Y.Doc();
+    doc.getArray("rows").push(Array.from({ length: 5000 }, () => ({})));
+    return Y.encodeStateAsUpdate(doc);
+  };
+  const store = new DocumentStore(1_000_000);
+  store.apply(encode(commandCodec, { type: "edit", name: "a", schema: 0, isFirst: false, update: objects() }), {
+    timeMs: 1,
+  });
+  assert.match(store.sizeFault("a", objects(), 0), /split it/);
+  store.close(store.documents.get("a")!);
+  assert.match(store.sizeFault("a", objects(), 0), /split it/);
+  assert.equal(store.sizeFault("b", objects(), 0), "");
+});
+
 test("a replica that starts from a snapshot refuses the same restores", () => {
   const { store, text, send, apply } = edited();
   text.insert(0, "old");

@@ -18,7 +18,7 @@ import {
   type ValueRef,
   type Values,
 } from "@quorate/consensus";
-import { type Doc, fitsInto, includes, isIncomplete, memoryOf } from "@quorate/crdt/document";
+import { type Doc, includes, isIncomplete, memoryFor } from "@quorate/crdt/document";
 import { type Codec, crc32c, decode, MalformedInput, messageOf, utf8 } from "@quorate/kernel";
 
 import { DELETED } from "../wire/messages.ts";
@@ -232,8 +232,15 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     const { size = 0, bytes = 0 } = this.documents.get(name) ?? {};
     if (size + update.length > this.documentBytes) return TOO_LARGE;
     if (bytes + update.length > this.documentBytes) return TOO_MANY_VERSIONS;
-    const doc = this.read(name);
-    return fitsInto(doc, update, this.opened.limit - memoryOf(doc, size)) ? "" : TOO_LARGE;
+    const { decodedBytes, addedBytes } = memoryFor(this.read(name), update, this.openLimit);
+    const fits = decodedBytes <= this.openLimit && (addedBytes === 0 || addedBytes <= this.roomIn(name));
+    return fits ? "" : TOO_LARGE;
+  }
+
+  /** Returns how many bytes of memory edits may still add to a document. @throws ValueLost */
+  roomIn(name: string): number {
+    const document = this.documents.get(name);
+    return this.openLimit - (document === undefined || document.isUnloaded ? 0 : document.memory());
   }
 
   /** Writes the changes of an open document to the disk, so that checkpoints need not contain it. @throws ValueLost */

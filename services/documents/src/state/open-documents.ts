@@ -3,7 +3,7 @@
  * they exceed the limit together, the least recently used ones are closed.
  */
 
-import { type Doc, memoryOf } from "@quorate/crdt/document";
+import type { Doc } from "@quorate/crdt/document";
 
 import type { StoredDocument } from "./stored-document.ts";
 
@@ -34,7 +34,7 @@ export class OpenDocuments {
    */
   open(document: StoredDocument): Doc {
     const doc = document.open();
-    const bytes = memoryOf(doc, document.size);
+    const bytes = document.memory();
     this.bytes += bytes - (this.uses.get(document) ?? 0);
     this.uses.delete(document);
     this.uses.set(document, bytes);

@@ -9,11 +9,14 @@
 
 import type { ValueRef } from "@quorate/consensus";
 import {
+  contentMemoryOf,
   Doc,
   docBefore,
   erasureOf,
   joinDeltas,
   load,
+  memoryFor,
+  memoryOf,
   reverseDelta,
   save,
   saveUncompressed,
@@ -97,6 +100,11 @@ export class StoredDocument {
   /** The serialized document on disk, or undefined if the document has changed since it was written. */
   private content: Content | undefined;
   private doc: Doc | undefined;
+  /**
+   * The estimated memory of the open document's content: as it was last measured, plus what updates have added since.
+   * It is undefined if the content has to be measured again.
+   */
+  private contentBytes: number | undefined;
 
   constructor(contents: Contents, name: string, state?: DocumentState) {
     this.contents = contents;
@@ -160,6 +168,15 @@ export class StoredDocument {
   }
 
   /**
+   * Opens the document, and returns its estimated memory in bytes.
+   * @throws ValueLost if this node's disk has lost it.
+   */
+  memory(): number {
+    const doc = this.open();
+    return memoryOf(doc, this.size, (this.contentBytes ??= contentMemoryOf(doc)));
+  }
+
+  /**
    * Rebuilds one of the {@link versions} as a new document.
    * @throws ValueLost if this node's disk has lost the data.
    */
@@ -177,7 +194,10 @@ export class StoredDocument {
    * @throws DocumentError if the update is invalid; the document is unchanged then.
    */
   apply(update: Uint8Array, timeMs: number): void {
-    this.open().apply(update);
+    const doc = this.open();
+    const added = this.contentBytes === undefined ? 0 : memoryFor(doc, update).contentBytes;
+    doc.apply(update);
+    if (this.contentBytes !== undefined) this.contentBytes += added;
     this.noteEdit(update, timeMs);
   }
 
@@ -237,6 +257,7 @@ export class StoredDocument {
     this.content = undefined;
     if (content !== undefined && content !== this.base) this.contents.release(content);
     this.doc = new Doc(this.contents.options);
+    this.contentBytes = undefined;
   }
 
   /** Frees all that the document holds. It must not be used afterwards. */
@@ -370,6 +391,7 @@ export class StoredDocument {
   private pack(): Uint8Array {
     const packed = save(this.open());
     this.resize(packed.length);
+    this.contentBytes = undefined;
     return packed;
   }
 

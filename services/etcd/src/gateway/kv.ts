@@ -1,6 +1,7 @@
 /** The KV service: the hot path of the gateway. */
 
 import { type ServerCall } from "@quorate/grpc";
+import { heapPart } from "@quorate/net";
 
 import {
   canPut,
@@ -14,7 +15,7 @@ import {
 import { requestCommand } from "../state/commands.ts";
 import { FAILURES } from "../state/errors.ts";
 import { type EtcdStore } from "../state/store.ts";
-import { readCompaction, readDeleteRange, readPut, readRange, readTxn } from "../wire/kv-codecs.ts";
+import { countTxnParts, readCompaction, readDeleteRange, readPut, readRange, readTxn } from "../wire/kv-codecs.ts";
 import { METHODS } from "../wire/methods.ts";
 import { type Calls, fail } from "./calls.ts";
 import { type AccessCheck } from "./auth/callers.ts";
@@ -25,6 +26,12 @@ import { type LeaderGate } from "./leader-gate.ts";
 import { respondAfter, swept } from "./long-work.ts";
 import { checkRangeStream } from "./range-stream.ts";
 import type { Responder } from "./responder.ts";
+
+/**
+ * The most comparisons and operations in a transaction, whatever `--max-txn-ops` and `--max-request-bytes` allow. At
+ * 512 bytes each, they take a quarter of the heap.
+ */
+const HEAP_PARTS = Math.floor(heapPart(1 / 4) / 512);
 
 export interface KvServiceOptions {
   readonly store: EtcdStore;
@@ -94,6 +101,10 @@ export class KvService {
   }
 
   private txn(call: ServerCall, message: Buffer): void {
+    // A part takes at least two bytes, so only a long message has to be counted.
+    if (message.length > 2 * HEAP_PARTS && countTxnParts(message) > HEAP_PARTS) {
+      return fail(call, FAILURES.tooManyOperations);
+    }
     const request = readTxn(message, 0, message.length);
     const refused = checkTxn(request, this.maxTxnOps);
     if (refused !== undefined) return fail(call, refused);

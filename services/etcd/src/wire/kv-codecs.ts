@@ -125,6 +125,30 @@ export function readTxn(bytes: Uint8Array, start: number, end: number): TxnReque
   return txnFrom(new ProtoReader(bytes, start, end), 1);
 }
 
+/** Counts the comparisons and operations in a TxnRequest and its nested ones, without building them. */
+export function countTxnParts(message: Uint8Array): number {
+  return partsIn(new ProtoReader(message, 0, message.length), 1);
+}
+
+function partsIn(reader: ProtoReader, depth: number): number {
+  if (depth > MAX_DEPTH) throw new MalformedInput("transactions are nested too deeply");
+  let parts = 0;
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    const isOperation = tag === 0x12 || tag === 0x1a;
+    if (isOperation || tag === 0x0a) parts++;
+    if (!isOperation) {
+      reader.skip(tag);
+      continue;
+    }
+    const op = reader.message();
+    for (let kind = op.tag(); kind !== 0; kind = op.tag()) {
+      if (kind === 0x22) parts += partsIn(op.message(), depth + 1);
+      else op.skip(kind);
+    }
+  }
+  return parts;
+}
+
 function txnFrom(reader: ProtoReader, depth: number): TxnRequest {
   if (depth > MAX_DEPTH) throw new MalformedInput("transactions are nested too deeply");
   const compare: Compare[] = [];

@@ -43,3 +43,17 @@ test("other events run between the long calls of a batch", async (t) => {
   await dispatcher.answer(JSON.stringify([{ method: "long" }, { method: "long" }]));
   assert.deepEqual(events, ["call", "other", "call"]);
 });
+
+test("long requests share a limited amount of memory while they wait, and short ones need none of it", async () => {
+  const { promise: opened, resolve: open } = Promise.withResolvers<string>();
+  const methods = { wait: () => opened, now: () => "now" };
+  const dispatcher = new Dispatcher({ methods, onBug: (method) => assert.fail(method), requestsBytes: 8 << 20 });
+  const long = JSON.stringify({ id: 1, method: "wait", params: Array.from({ length: 20_000 }, () => ({})) });
+  const admitted = [1, 2, 3].map(() => dispatcher.answer(long));
+  const refused = dispatcher.answer(long);
+  assert.match((await dispatcher.answer(JSON.stringify({ id: 1, method: "now" })))!, /"result":"now"/);
+  open("done");
+  assert.match((await refused)!, /-32005.*too many large requests/);
+  for (const answer of await Promise.all(admitted)) assert.match(answer!, /"result":"done"/);
+  assert.match((await dispatcher.answer(long))!, /"result":"done"/);
+});

@@ -2,7 +2,7 @@
 
 import { setImmediate as otherEvents } from "node:timers/promises";
 
-import { hasMoreValues } from "@quorate/net";
+import { hasMoreValues, heapPart, SharedBudget } from "@quorate/net";
 
 import { SkippedBlock } from "../chain/chain.ts";
 import { CODES, invalidParams, RpcError, unknownMethod } from "./errors.ts";
@@ -16,6 +16,8 @@ export interface DispatcherOptions {
   readonly onBug: (method: string, error: unknown) => void;
   /** Called after each call with its error code, or with 0 if it succeeded. */
   readonly onCall?: (method: string, code: number) => void;
+  /** Memory for the long requests that are in progress. The default is half of the heap. */
+  readonly requestsBytes?: number;
 }
 
 /** The client that has sent a request. */
@@ -46,15 +48,22 @@ const BATCH = 1000;
  * the node.
  */
 const VALUES = 200_000;
+/** Estimated memory of a parsed JSON value, and of a character, which is in the text and in a parsed string. */
+const VALUE_BYTES = 64;
+const CHARACTER_BYTES = 2;
+/** Requests up to this length need no share of the memory, so that they still work when long ones have used it up. */
+const SHORT_LENGTH = 16 << 10;
 /** Once a batch's responses exceed this size, its remaining calls are refused. */
 const RESPONSE_BYTES = 25 << 20;
 const NO_CALLS: Methods = {};
 
 export class Dispatcher {
   private readonly options: DispatcherOptions;
+  private readonly memory: SharedBudget;
 
   constructor(options: DispatcherOptions) {
     this.options = options;
+    this.memory = new SharedBudget(options.requestsBytes ?? heapPart(1 / 2));
   }
 
   /** Answers a request or a batch. Returns undefined if no response is needed. */
@@ -63,6 +72,20 @@ export class Dispatcher {
       const reason = `a request may contain at most ${VALUES} JSON values: split it`;
       return failure(null, new RpcError(CODES.request, reason));
     }
+    if (text.length <= SHORT_LENGTH) return this.answerText(text, caller);
+    // A parsed request stays in the heap while its calls wait for their turn. A value has at least two characters.
+    const bytes = Math.min(text.length / 2, VALUES) * VALUE_BYTES + text.length * CHARACTER_BYTES;
+    if (!this.memory.take(bytes, 0)) {
+      return failure(null, new RpcError(-32_005, "too many large requests are in progress: try again"));
+    }
+    try {
+      return await this.answerText(text, caller);
+    } finally {
+      this.memory.give(bytes);
+    }
+  }
+
+  private async answerText(text: string, caller: Caller): Promise<string | undefined> {
     let request: unknown;
     try {
       request = JSON.parse(text);

@@ -19,7 +19,7 @@ interface Chain {
 }
 
 /** A word, or one character of a script that is written without spaces. */
-const WORD = /[\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Thai}]|[\p{L}\p{M}\p{N}]+/gu;
+export const WORD: RegExp = /[\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Thai}]|[\p{L}\p{M}\p{N}]+/gu;
 /**
  * Bounds the running time for frequent words. The n-th old paragraph with a word is compared only with the new
  * paragraphs n − REACH to n + REACH among those that have it. Its rarest words come first, and the others are

@@ -152,13 +152,25 @@ class JsonWriter {
     const [model] = live(store, like);
     const surplus: number[] = [];
     let at = 0;
+    /** The new elements just before `at`. They are inserted together, so that plain values share one item. */
+    const run: Input[] = [];
+    const flush = (): void => {
+      if (run.length > 0) array.insert(at - run.length, run.splice(0));
+    };
     for (const [from, to] of align(old, wanted)) {
-      const child = this.branchIn(from?.item);
-      const isKept = to && (from?.keys[0] === to.keys[0] || (child && this.write(child, to.value)));
-      if (to && !isKept) array.insert(at, [this.inputOf(to.value, from?.item ?? model)]);
+      if (from === undefined) {
+        run.push(this.inputOf(to!.value, model));
+        at++;
+        continue;
+      }
+      flush();
+      const child = this.branchIn(from.item);
+      const isKept = to && (from.keys[0] === to.keys[0] || (child && this.write(child, to.value)));
+      if (to && !isKept) array.insert(at, [this.inputOf(to.value, from.item)]);
       if (to) at++;
-      if (from && !isKept) surplus.push(at++);
+      if (!isKept) surplus.push(at++);
     }
+    flush();
     // Elements are deleted last, because one of them may be the model for the new ones.
     for (const index of surplus.toReversed()) array.delete(index);
   }

@@ -23,7 +23,7 @@ export type Value =
   | readonly Value[]
   | { readonly [key: string]: Value };
 
-const MAX_DEPTH = 100;
+export const MAX_DEPTH = 100;
 const MAX_INT = 0x7fff_ffff;
 const scratch = new DataView(new ArrayBuffer(8));
 

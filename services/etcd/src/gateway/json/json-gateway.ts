@@ -16,7 +16,7 @@ import {
   ProtobufError,
   Status,
 } from "@quorate/grpc";
-import { hasMoreValues } from "@quorate/net";
+import { hasMoreValues, heapPart } from "@quorate/net";
 
 import { JsonCall } from "./json-call.ts";
 import { JSON_METHODS, type JsonMethod } from "./json-methods.ts";
@@ -38,6 +38,8 @@ const MAX_VALUES = 50_000;
  * all their fields.
  */
 const VALUES_PER_OPERATION = 40;
+/** However many operations are allowed, a request must fit into a quarter of the heap, at 512 bytes for each value. */
+const HEAP_VALUES = Math.floor(heapPart(1 / 4) / 512);
 
 export interface JsonLimits {
   /** Maximum length of a request in JSON. */
@@ -71,7 +73,7 @@ export class JsonGateway {
     this.origins = origins;
     this.server = server;
     this.requestBytes = requestBytes;
-    this.maxValues = Math.max(MAX_VALUES, VALUES_PER_OPERATION * maxTxnOps);
+    this.maxValues = Math.max(MAX_VALUES, Math.min(VALUES_PER_OPERATION * maxTxnOps, HEAP_VALUES));
     this.observer = observer;
     this.free = maxConcurrentStreams;
   }
@@ -147,8 +149,9 @@ export class JsonGateway {
 
   private convert({ schema }: JsonMethod, text: string): Buffer {
     if (hasMoreValues(text, this.maxValues)) {
+      const remedy = this.maxValues < HEAP_VALUES ? "raise --max-txn-ops" : "give the member more memory";
       throw new SyntaxError(
-        `a request may contain at most ${this.maxValues} JSON values: split it, use gRPC, or raise --max-txn-ops`,
+        `a request may contain at most ${this.maxValues} JSON values: split it, use gRPC, or ${remedy}`,
       );
     }
     return binaryOfJson(schema.input, parseJson(text));
