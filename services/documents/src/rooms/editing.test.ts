@@ -6,7 +6,7 @@ import { until } from "@quorate/testkit/wait";
 
 import type { DocumentLog } from "../log/log.ts";
 import { openWithYWebsocket, startDocuments } from "../service.fixture.ts";
-import { DocumentStore } from "../state/document-store.ts";
+import { DocumentStore, TOO_LARGE } from "../state/document-store.ts";
 import { rowOf } from "../storage/rows.ts";
 import { Editing } from "./editing.ts";
 
@@ -72,4 +72,11 @@ test("an edit that was not stored takes no room", { timeout: 20_000 }, async (t)
   bob.provider.destroy();
   ann.text.insert(0, "x");
   await until(() => documents.documents.get("a")!.edits === 2);
+});
+
+test("an edit that is longer than the memory for open documents is refused, however high the quota is", () => {
+  const log = { quota: new Quota({ memoryBytes: 0 }, {}, { quotaBytes: Infinity }) } as DocumentLog;
+  const editing = new Editing(new DocumentStore(20 << 20), log, systemClock, () => {});
+  assert.equal(editing.quotaFault(20 << 20), undefined);
+  assert.deepEqual(editing.quotaFault((20 << 20) + 1), { type: "invalid", reason: TOO_LARGE });
 });

@@ -124,10 +124,12 @@ export class Editing {
 
   /** Checks an edit of this length against the storage quota. Returns the failure, or undefined if there is room. */
   quotaFault(bytes: number): StoreOutcome | undefined {
-    if (bytes <= Math.max(SHORT_BYTES, this.quota.bytes)) {
-      return this.quota.exceeded ? { type: "full" } : undefined;
+    if (bytes > Math.max(SHORT_BYTES, this.quota.bytes)) {
+      return { type: "invalid", reason: "the edit is too large to be stored: on a cluster, see --documents-bytes" };
     }
-    return { type: "invalid", reason: "the edit is too large to be stored: on a cluster, see --documents-bytes" };
+    // The parts of an edit are collected in memory, so we must not wait for the end of one that can never fit.
+    if (bytes > Math.max(SHORT_BYTES, this.documents.openLimit)) return { type: "invalid", reason: TOO_LARGE };
+    return this.quota.exceeded ? { type: "full" } : undefined;
   }
 
   /**
