@@ -14,13 +14,17 @@ function message(type: string, body: string): Buffer {
 }
 
 /** A participant with a server that passes each connection to `onSocket`. */
-async function serve(t: TestContext, onSocket: (socket: net.Socket) => void): Promise<PostgresParticipant> {
+async function serve(
+  t: TestContext,
+  onSocket: (socket: net.Socket) => void,
+  login = "bank",
+): Promise<PostgresParticipant> {
   const server = net.createServer((socket) => onSocket(socket.on("error", () => {})));
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => server.close());
   // The cast is safe because the server listens on TCP.
-  const url = `postgres://bank@127.0.0.1:${(server.address() as net.AddressInfo).port}/bank`;
-  const orders = new PostgresParticipant({ name: "orders", url, password: "", connections: 1 });
+  const url = `postgres://${login}@127.0.0.1:${(server.address() as net.AddressInfo).port}/bank`;
+  const orders = new PostgresParticipant({ name: "orders", url, password: undefined, connections: 1 });
   t.after(() => orders.close());
   return orders;
 }
@@ -65,4 +69,16 @@ test("a branch sets tcp_user_timeout only on servers that have this setting", as
 test("a branch replaces only those limits of the server that are longer than its own", async () => {
   assert.match((await beginning(true, "200ms", "1min"))[1]!, /lock_timeout = '200ms'.*idle_in\w+ = '1min'/);
   assert.equal((await beginning(true, "6s", "1d")).length, 1);
+});
+
+test("a password with a stray percent sign reaches the server as pg would send it", async (t) => {
+  const sent = Promise.withResolvers<string>();
+  const askForPassword = (socket: net.Socket): void => {
+    socket.once("data", () => {
+      socket.write(message("R", "\0\0\0\x03"));
+      socket.once("data", (bytes: Buffer) => (sent.resolve(bytes.subarray(5, -1).toString()), socket.destroy()));
+    });
+  };
+  await assert.rejects((await serve(t, askForPassword, "bank:a%z=b")).inDoubt());
+  assert.equal(await sent.promise, "a%z=b");
 });

@@ -12,7 +12,7 @@ import { randomUUID } from "node:crypto";
 import type { Outcome, TxId } from "@quorate/commit";
 import { ANSWER_MS, branchId, type Marker, txOfBranch } from "@quorate/commit/ledger";
 import { messageOf } from "@quorate/kernel";
-import { firstUseStatement } from "@quorate/postgres";
+import { firstUseStatement, serversAt } from "@quorate/postgres";
 import pg from "pg";
 
 import { within } from "../time.ts";
@@ -125,6 +125,10 @@ export class PostgresParticipant implements Participant, Database {
   constructor(options: ParticipantOptions) {
     const { name, url, connections, queryMs = QUERY_MS } = options;
     const { clients } = this;
+    // Without `serversAt`, `pg` would encode an address with a stray `%` again after `withPassword` has encoded it.
+    const [server, ...others] = serversAt(url);
+    if (others.length > 0)
+      throw new ParticipantError(name, "its url has several hosts: give one that leads to the primary");
     this.name = name;
     this.url = url;
     this.identity = options.identity;
@@ -142,7 +146,7 @@ export class PostgresParticipant implements Participant, Database {
       // ignored when it is given a URL.
       Client: class extends pg.Client {
         constructor(config?: pg.ClientConfig) {
-          super({ ...config, connectionString: withPassword(url, options.password) });
+          super({ ...config, connectionString: withPassword(server!.url!.href, options.password) });
           usePgPassword(this, options.newPassword);
           // Listen for errors at once, because one can arrive at the end of the login, before the pool's `connect` has
           // resolved.
