@@ -63,8 +63,14 @@ export interface BlockedStatement {
   readonly isCertain: boolean;
 }
 
-/** The errors with which a former primary refuses a write. */
-const READ_ONLY_SERVER = ["25006", "ER_OPTION_PREVENTS_STATEMENT"];
+/** The errors with which a former primary refuses a write. The last three come from `innodb_read_only`. */
+const READ_ONLY_SERVER = [
+  "25006",
+  "ER_OPTION_PREVENTS_STATEMENT",
+  "ER_READ_ONLY_MODE",
+  "ER_OPEN_AS_READONLY",
+  "ER_INNODB_READ_ONLY",
+];
 
 export abstract class DatabaseBranch<Options extends BranchOptions = BranchOptions> implements Branch {
   readonly link: Link;
