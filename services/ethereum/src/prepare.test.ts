@@ -26,9 +26,9 @@ const KEYS = ["a", "b", "c", "d"]
 /** A starting node waits this long for a recent block, before it opens its JSON-RPC port without one. */
 const CATCH_UP_MS = 10_000;
 
-async function start(t: TestContext, isFounder: boolean, flags: Partial<EthereumSettings> = {}) {
+async function start(t: TestContext, isFounder: boolean, flags: Partial<EthereumSettings> = {}, earlierDir?: string) {
   const directory = temporaryDirectory(t);
-  const [dataDir, validatorKeyFile] = [path.join(directory, "n1"), path.join(directory, "key")];
+  const [dataDir, validatorKeyFile] = [earlierDir ?? path.join(directory, "n1"), path.join(directory, "key")];
   fs.writeFileSync(validatorKeyFile, Buffer.from(KEYS[1]!).toString("hex"));
   const fallbacks = Object.fromEntries(Object.entries(settings).map(([name, { fallback }]) => [name, fallback]));
   const chosen = {
@@ -68,7 +68,13 @@ async function start(t: TestContext, isFounder: boolean, flags: Partial<Ethereum
     await opened();
     return (await fetch(`http://${formatAddress((await ports)["ethereum"]!)}`, { headers: { origin } })).status;
   };
-  return { service, dataDir, opened, statusFor };
+  const stop = async (): Promise<void> => {
+    await opened();
+    await service.close(0);
+    await node.stop({ graceMs: 1 });
+    t.mock.restoreAll();
+  };
+  return { service, dataDir, opened, statusFor, stop };
 }
 
 test("a validator with a new disk abstains and reports a fault until its peers answer", async (t) => {
@@ -122,6 +128,18 @@ test("a new validator refuses a chain that funds keys which everybody knows", as
   await assert.rejects(start(t, true, funding("0x70997970C51812dc3A010C7d01b50e0d17dc79C8")), refusal);
   const { service } = await start(t, true, funding(addressOf(KEYS[0]!)));
   await until("it has signed block 1", () => service.stats()["height"] === 1);
+});
+
+test("a stored chain may fund public keys only if it has begun", async (t) => {
+  const keyless = await start(t, false, { validatorKeyFile: "", fundPublicKeys: false });
+  await keyless.stop();
+  await assert.rejects(start(t, true, { fundPublicKeys: false }, keyless.dataDir), /--fund-public-keys/);
+  const founder = await start(t, true);
+  await until("it has signed block 1", () => founder.service.stats()["height"] === 1);
+  await founder.stop();
+  const { service, opened } = await start(t, false, { fundPublicKeys: false }, founder.dataDir);
+  await opened();
+  assert.equal(service.stats()["height"], 1);
 });
 
 test("a new chain with validators answers only the web pages that its operator lists", async (t) => {

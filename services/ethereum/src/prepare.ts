@@ -20,7 +20,9 @@ import { localKey } from "./local-chain.ts";
 import { ethereumOperations } from "./operations.ts";
 import { readAllowlist } from "./pool/allowlist.ts";
 import { type EthereumSettings, STALLED_SECONDS, type TrustedBlock } from "./settings.ts";
+import { numberKey } from "./storage/block-store.ts";
 import { chainDirectory, holdsChain } from "./storage/directory.ts";
+import { LevelStore } from "./storage/level-store.ts";
 import { MIN_HISTORY } from "./storage/state-history.ts";
 import type { GenesisSettings } from "./sync/backup.ts";
 
@@ -114,7 +116,7 @@ async function prepareNetwork(
   const own = members.find(({ name }) => name === node.name) ?? listenAt("ethereum");
   const founding = { dataDir, founders: validators };
   const key = await keyOf(settings, "validator");
-  if (key !== undefined && !settings.fundPublicKeys) checkFunds(host, plan, key);
+  if (key !== undefined && !settings.fundPublicKeys) await checkFunds(host, plan, key);
   const chain = new NetworkNode({
     node,
     ids: [group.id, group.id + 1],
@@ -144,19 +146,26 @@ async function prepareNetwork(
  * out, because the same settings must always give the same block 0.
  * @throws ServerError
  */
-function checkFunds({ node, dataDir }: ThreadHost, plan: ChainPlan, key: Uint8Array): void {
-  // A stored chain cannot change its block 0. The chain of `quorate up` is for trying things out, since anybody can
-  // compute its validators' keys as well.
-  if (holdsChain(dataDir) || Buffer.compare(key, localKey(node.name)) === 0) return;
+async function checkFunds({ node, dataDir }: ThreadHost, plan: ChainPlan, key: Uint8Array): Promise<void> {
+  // The chain of `quorate up` is for trying things out, since anybody can compute its validators' keys as well.
+  if (Buffer.compare(key, localKey(node.name)) === 0) return;
   const { accounts } = networkChain(plan).genesis;
   const funded = keysByAddress(DEVELOPMENT_KEYS)
     .keys()
     .find((address) => accounts.get(address)?.balance);
-  if (funded === undefined) return;
+  // A chain that has begun cannot change its block 0.
+  if (funded === undefined || (await hasBegun(dataDir))) return;
   const reason =
-    `this chain would give ether to ${funded}, an account of Hardhat whose key everybody knows: list only your own accounts in the alloc of a --genesis-file. ` +
+    `this chain would give ether to ${funded}, an account of Hardhat whose key everybody knows: list only your own accounts in the alloc of a --genesis-file${holdsChain(dataDir) ? ", and choose another --data-dir" : ""}. ` +
     "If the chain exists already, or is only for tests, pass --fund-public-keys";
   throw new ServerError({ code: "settings", reason });
+}
+
+/** Whether a data directory has blocks after block 0. A node that has run without its key leaves only that one. */
+async function hasBegun(dataDir: string): Promise<boolean> {
+  if (!holdsChain(dataDir)) return false;
+  const store = await LevelStore.open(chainDirectory(dataDir));
+  return (await store.get(numberKey(1)).finally(() => store.close())) !== undefined;
 }
 
 /** Returns warnings about settings that are valid, but may not do what the operator expects. */

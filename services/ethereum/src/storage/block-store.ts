@@ -103,7 +103,7 @@ function indexEntries(block: ExecutedBlock): readonly Change[] {
   ];
 }
 
-function numberKey(number: number): string {
+export function numberKey(number: number): string {
   return `n${sortable(number)}`;
 }
 
