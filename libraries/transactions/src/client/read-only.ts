@@ -4,6 +4,9 @@
  *
  * Such a branch still ends only after the others, for two reasons. Its locks may guard what the others
  * have written. And any notifications that it has queued must be sent only if the transaction commits.
+ *
+ * A branch that is known to hold such a lock is prepared after all, because a crash would otherwise free that lock
+ * while the decision is still under way.
  */
 
 import type { Outcome } from "@quorate/commit";
@@ -44,7 +47,7 @@ export async function removeReadOnly(
   let replaced: Branch | undefined;
   for (const { name, branch, vote } of votes) {
     const decides = needsDecider && name === decider;
-    if (vote === "written" || (decides && vote === "unwritten")) {
+    if (vote === "written" || (needsDecider && vote === "locking") || (decides && vote === "unwritten")) {
       remaining.set(name, Future.of(branch));
       continue;
     }

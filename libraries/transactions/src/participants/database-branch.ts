@@ -12,9 +12,9 @@ import type { Risk } from "./risks.ts";
 
 /**
  * Whether a branch may have written anything. `unwritable` means that it is `READ ONLY`, so it cannot store a commit
- * decision either.
+ * decision either. `locking` means that it has written nothing, but holds a lock that may guard the other databases.
  */
-export type Vote = "written" | "unwritten" | "unwritable";
+export type Vote = "written" | "locking" | "unwritten" | "unwritable";
 
 /** A participant that can run a branch on the application's connection. */
 export interface Database {

@@ -136,6 +136,51 @@ for (const [stock, share, lock, isPooled] of [
   });
 }
 
+for (const lock of ["SELECT pg_advisory_xact_lock(2)", "LOCK items IN EXCLUSIVE MODE"]) {
+  test(`${lock} outlasts its session, although the run has written only in a later database`, async (t) => {
+    const [seller, cleaner, id] = [open(t, ["a", "b"]), open(t, ["a", "b"]), ++lastId];
+    await cleaner.run(async () => {}, PATIENT);
+    const [lost, counted] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const commit = Reflect.get(PostgresBranch.prototype, "commit");
+    let loseSession: () => void;
+    // This is what the databases see if the process dies while its commit is under way.
+    async function slowCommit(this: PostgresBranch, markers?: readonly string[]) {
+      loseSession();
+      lost.resolve();
+      await Promise.race([counted.promise, sleep(500)]);
+      return commit.call(this, markers);
+    }
+    t.mock.method(PostgresBranch.prototype, "commit", slowCommit, { times: 1 });
+    const selling = seller.run(async (tx: DistributedTransaction) => {
+      await query(tx, "a", lock);
+      loseSession = () => Reflect.get(tx, "a").connection.stream.destroy();
+      await query(tx, "b", `INSERT INTO items VALUES (${id}, 1)`);
+    }, PATIENT);
+    await lost.promise;
+    const cleaning = cleaner.run(async (tx) => {
+      await query(tx, "a", lock);
+      return COUNTS.query(tx, "b", `SELECT * FROM items WHERE id = ${id}`).finally(counted.resolve);
+    }, PATIENT);
+    assert.equal((await Promise.all([cleaning, selling]))[0], 1);
+  });
+}
+
+test("a branch that has written nothing is prepared only if its locks guard another database's writes", async (t) => {
+  const client = open(t, ["a", "b"]);
+  const { mock } = t.mock.method(PostgresBranch.prototype, "prepare");
+  for (const [first, second] of [
+    ["SELECT pg_advisory_xact_lock(2)", "SELECT * FROM items"],
+    ["SELECT * FROM items; DELETE FROM items WHERE id = -1", `INSERT INTO items VALUES (${++lastId}, 1)`],
+  ] as const) {
+    const work = async (tx: DistributedTransaction): Promise<void> => {
+      await query(tx, "a", first);
+      await query(tx, "b", second);
+    };
+    await client.run(work, { ...PATIENT, isolation: "serializable" });
+  }
+  assert.equal(mock.callCount(), 0);
+});
+
 test("read-only last branches without locks leave room in a shared pooler for storing the decision", async (t) => {
   const client = open(t, ["b", "a"], { ...addresses, a: await throughPgBouncer(t) });
   await client.run(async () => {}, PATIENT);

@@ -1,7 +1,7 @@
 /** A branch of a transaction in PostgreSQL. All settings that it makes are local, and so end with the transaction. */
 
 import type { Outcome } from "@quorate/commit";
-import { branchId, type CommitAnswer } from "@quorate/commit/ledger";
+import { branchId, type CommitAnswer, parseTxId } from "@quorate/commit/ledger";
 import pg from "pg";
 
 import { type BlockedStatement, type BranchOptions, DatabaseBranch, type Vote } from "./database-branch.ts";
@@ -15,8 +15,9 @@ import type { Risk } from "./risks.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
 
 /** SQL that asks whether the branch has written. A row lock counts as a write. */
-const VOTE = `SELECT CASE WHEN txid_current_if_assigned() IS NOT NULL THEN 'written'
-  WHEN current_setting('transaction_read_only') = 'on' THEN 'unwritable' ELSE 'unwritten' END AS vote`;
+const voteQuery = (isLocking: string): string => `SELECT CASE WHEN txid_current_if_assigned() IS NOT NULL THEN 'written'
+  WHEN current_setting('transaction_read_only') = 'on' THEN 'unwritable'
+  WHEN ${isLocking} THEN 'locking' ELSE 'unwritten' END AS vote`;
 /**
  * Ends the application's part of the transaction. Its deferred triggers fire first, so that they still see its role.
  * Our tables need the login's role, and a prepared transaction can be ended only by the role that has prepared it.
@@ -34,7 +35,7 @@ const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, min: 60_000
 const IN_FAILED_TRANSACTION = "25P02";
 
 export const PREPARED_OFF =
-  "prepared transactions are off, so it can write only as the last database that a run is using, and a run with a key uses them all: list it last in participants, or run ALTER SYSTEM SET max_prepared_transactions = 100; there and restart that server";
+  "prepared transactions are off, so it can write only as the last database that a run is using, and a run with a key uses them all (a lock counts as a write): list it last in participants, or run ALTER SYSTEM SET max_prepared_transactions = 100; there and restart that server";
 
 /** What a branch must know about its connection. */
 export interface PostgresSession {
@@ -192,9 +193,12 @@ export class PostgresBranch extends DatabaseBranch<PostgresBranchOptions> {
   }
 
   protected async askVote(): Promise<Vote> {
+    // The deciding branch holds its locks until the decision anyway, so it is spared the search for them.
+    const follows = parseTxId(this.options.tx)?.decider !== undefined;
+    const sql = voteQuery(follows && this.isUsed ? `EXISTS (${GUARDING_LOCKS})` : "false");
     // A branch that has failed counts as written, so that the attempt to commit it reports the failure. The cast is
     // safe because the query has no other results.
-    return ((await this.unlessFailed(VOTE))[0]?.[0] ?? "written") as Vote;
+    return ((await this.unlessFailed(sql))[0]?.[0] ?? "written") as Vote;
   }
 
   protected async finish(outcome: Outcome): Promise<void> {

@@ -22,12 +22,13 @@ export const AS_LOGIN = "SET LOCAL role TO DEFAULT";
 export const TAKE_TICKET = "LOCK quorate_tx.identity IN EXCLUSIVE MODE";
 
 /**
- * Lists this session's locks that may guard data in other databases. A read-only transaction cannot lock rows, so these
- * are its advisory locks and its explicit table locks. The ticket does not count, because each database has its own.
+ * Lists the locks with which a branch that has written nothing may guard data in other databases. A row lock counts as
+ * a write, so these are its advisory locks and its explicit table locks. The ticket does not count, because each
+ * database has its own. The query finds that table in the catalog, which the application's role may read too.
  */
-export const GUARDING_LOCKS: string = `${AS_LOGIN}; SELECT mode FROM pg_locks WHERE pid = pg_backend_pid() AND (
-  locktype = 'advisory' OR locktype = 'relation' AND mode NOT IN ('AccessShareLock', 'SIReadLock')
-  AND relation <> 'quorate_tx.identity'::regclass)`;
+export const GUARDING_LOCKS = `SELECT mode FROM pg_locks WHERE pid = pg_backend_pid() AND (locktype = 'advisory'
+  OR locktype = 'relation' AND mode NOT IN ('AccessShareLock', 'RowShareLock', 'RowExclusiveLock', 'SIReadLock')
+  AND relation NOT IN (SELECT oid FROM pg_class WHERE relname = 'identity' AND relnamespace = 'quorate_tx'::regnamespace))`;
 
 /**
  * Returns the arguments that name a transaction's claim (see `ResourceBranch.claim`) as an advisory lock. The first

@@ -72,3 +72,19 @@ test("a wait sends no further listing once its caller has given up", () => {
   listings[0]!.resolve([tx("decided")]);
   assert.deepEqual([counts.ended, listings.length], [1, 1]);
 });
+
+test("a wait asks each other database, by the name that a transaction has there", () => {
+  const timers = new TestInstance();
+  const id = timers.newTx("late");
+  const asked: (readonly [string, readonly TxId[]])[] = [];
+  const lateCommits = new LateCommits({
+    timers,
+    inDoubt: () => Future.of([`${id}.stock`]),
+    committed: (name, txs) => (asked.push([name, txs]), Future.of(new Set())),
+  });
+  start(lateCommits.waitAt("orders", ["audit", "stock"], () => false));
+  assert.deepEqual(asked, [
+    ["audit", [`${id}.stock`]],
+    ["stock", [id]],
+  ]);
+});
