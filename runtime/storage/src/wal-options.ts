@@ -43,6 +43,8 @@ export interface WalOptions {
   readonly idleMarkMs?: number;
   /** Whether a missing log is an error (`missingSegment`). Default false. */
   readonly mustExist?: boolean;
+  /** Called when all records have been read, and before any file is repaired or deleted. It may throw. */
+  readonly onRead?: () => void;
   /** The file system to use. Default: the local disk. */
   readonly disk?: Disk;
   /** Starts the log's timers. Default: a `setTimeout` that does not keep the process alive. */

@@ -106,6 +106,7 @@ export class Wal {
       const path = join(directory, segmentName(1));
       throw new StorageError({ code: "missingSegment", path, sequence: 1 });
     }
+    options.onRead?.();
     for (const name of listing.unfinished) await files.unlink(join(directory, name));
     await files.syncDirectory(directory);
     const wal = await Wal.start(options, files, recovered ?? (await begin(options, files)));

@@ -45,6 +45,8 @@ test("a service's data is left out only if --services says so, and an unknown se
     cluster.launch("n1", { "--services": "etcd" });
     await cluster.serving("n1");
     await cluster.process("n1").terminate();
+    // Opening the log would delete an unfinished checkpoint, which a stop can leave behind.
+    fs.writeFileSync(path.join(dataDir, "wal", "checkpoint-40-0000000000009999.tmp"), "");
     await isRefused(dataDir, SERVE, /holds data of documents, which this node does not run: .*--services/);
 
     const directory = await DataDirectory.openExisting({ path: dataDir });

@@ -416,11 +416,17 @@ export class Node {
    */
   private async recoverLog(directory: DataDirectory): Promise<void> {
     const { segmentBytes, dataDir, refusalOf = () => OTHER_PROCESS } = this.options;
+    const refuseUnserved = (): void => {
+      const { unserved } = this.processes;
+      const refusal = unserved.ids.length === 0 ? undefined : refusalOf(unserved);
+      if (refusal !== undefined) throw new HostError({ code: "unusableData", reason: `${dataDir} ${refusal}` });
+    };
     try {
       this.wal = await directory.openWal(
         {
           ...(segmentBytes !== undefined && { segmentBytes }),
           standInOf: (id, record) => (this.processes.groups.has(id) ? standInOf(record) : record),
+          onRead: refuseUnserved,
           onDurable: (logPosition) => this.onDurable(logPosition),
           onFailure: (error) => this.fail(error),
           onCheckpointTooLarge: () => this.logger.warn("there is not enough disk space for a checkpoint: free some"),
@@ -431,9 +437,6 @@ export class Node {
     } catch (error) {
       return this.admission.quarantine(damageOfLog(error, dataDir));
     }
-    const { unserved } = this.processes;
-    const refusal = unserved.ids.length === 0 ? undefined : refusalOf(unserved);
-    if (refusal !== undefined) throw new HostError({ code: "unusableData", reason: `${dataDir} ${refusal}` });
     await this.processes.recovered(this.wal, this.logger);
     this.metrics.observeLog(this.wal);
     checkDamage(this.wal, this.groups, this.logger);
