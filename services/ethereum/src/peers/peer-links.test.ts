@@ -125,7 +125,11 @@ test("an unknown node cannot take the address of a listed validator", async (t) 
 test("a node is told why it is refused, and a listed key needs no --accept-followers", async (t) => {
   const a = await startLinks(t, A);
   assert.equal(await problemOf(await startLinks(t, OUTSIDER, { listed: [a] })), REFUSALS.followers);
-  assert.equal(await problemOf(await startLinks(t, B, { listed: [a], chain: "0x02" })), REFUSALS.chain);
+  const advice = "if it runs one, upgrade all nodes of the chain together";
+  assert.equal(
+    await problemOf(await startLinks(t, B, { listed: [a], chain: "0x02" })),
+    `${REFUSALS.chain}. A release with an earlier protocol between nodes can give this answer too: ${advice}`,
+  );
   const c = await startLinks(t, C, { listed: [{ key: OUTSIDER.address, address: "127.0.0.1:1" }] });
   await startLinks(t, OUTSIDER, { listed: [c] });
   await until("the listed key is accepted", () => isLinked(c, OUTSIDER));

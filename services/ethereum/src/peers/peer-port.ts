@@ -79,6 +79,9 @@ const HANDSHAKE_MS = 10_000;
 /** The first release had no version in its hello. It cannot read ours, and closes the connection without a refusal. */
 const UNANSWERED =
   "it closed the connection without an answer, as a release with an earlier protocol between nodes does: if it runs one, upgrade all nodes of the chain together";
+/** For some chains, the first release misreads our hello as one for another chain. */
+const MISREAD =
+  "A release with an earlier protocol between nodes can give this answer too: if it runs one, upgrade all nodes of the chain together";
 /** Accepting a connection is charged as this much work, which covers TLS. That allows about 20 handshakes a second. */
 const ACCEPT_MS = 3;
 const HANDSHAKES = { share: 0.1, bytesPerSecond: 1 << 20 };
@@ -195,6 +198,7 @@ export class PeerPort {
       budget: this.budgets.dialled,
       onMessage: (message) => {
         const answer = decode(ANSWER, message);
+        if (answer.type === "chain") throw new Error(`${REFUSALS.chain}. ${MISREAD}`);
         if (answer.type !== "welcome") throw new Error(REFUSALS[answer.type]);
         const claim = { chain, expected, side: "accepts" } as const;
         if (key !== undefined && !isProven(socket, claim, key, answer.signature)) throw new Error(REFUSALS.proof);
