@@ -162,9 +162,13 @@ const FOR_ALL = {
         () => true,
       );
     };
-    await assert.rejects(run(work), { code: "participant", outcome: "unknown" });
-    assert.ok(isRefused);
-    await assertItems([], [1]);
+    // Without a binary log, the branch is an XA transaction, in which the server refuses the statement itself.
+    await assert.rejects(
+      run(work),
+      HAS_BINARY_LOG ? { code: "participant", outcome: "unknown" } : saying(/XAER_RMFAIL/),
+    );
+    assert.equal(isRefused, HAS_BINARY_LOG ? true : undefined);
+    await assertItems([], HAS_BINARY_LOG ? [1] : []);
   },
   async "more callers than connections each look for their order and insert it, in one attempt"({ run, both, stock }) {
     let calls = 0;
