@@ -125,7 +125,7 @@ export class TransactionWorkload implements Workload<InstanceVocabulary, Simulat
     this.hasServed ||= !hasFaults;
   }
 
-  /** Lets a few runs take a lock in a database, at about the time when a new transaction commits there. */
+  /** Starts a few runs that take a lock while a transaction is committing, to check that they see all its writes. */
   private takeLocks(name: string): void {
     const { databases } = this.models;
     const [locked, read] = [databases.get(name)!, databases.get(DATABASES.find((other) => other !== name)!)!];

@@ -158,7 +158,10 @@ export interface Report extends Quotas {
   /** Whether the sender leads but cannot commit. Its followers then fail their health checks, too. */
   readonly isStalled: boolean;
   readonly digests: readonly Digest[];
-  /** Set if the sender's release knows `busy`, and the messages with which a follower counts a quorum (replica-S36). */
+  /**
+   * Whether the sender's release can decode the message `busy`, and those with which a follower counts a quorum
+   * (replica-S36). Members of earlier releases must not be sent any of them.
+   */
   readonly countsQuorums?: boolean;
 }
 
@@ -320,7 +323,7 @@ export type ReplicaPeerMessage =
   | { readonly type: "syncWanted"; readonly by: NodeId }
   | VouchRequest
   | Vouch
-  /** The sender has begun long work, and sends nothing meanwhile (log-L14). */
+  /** The sender's event loop is about to be blocked, so its silence should not cause an election (log-L14). */
   | { readonly type: "busy" }
   | Report
   | ReadinessCheck

@@ -167,7 +167,7 @@ export class ContentRequests {
    * `documents.replace`.
    */
   private replace(request: ContentRequest, state: Uint8Array): Promise<Answer> {
-    // Decode the document only when its turn has come, so that the heap never holds those of several requests.
+    // Writes run one at a time. Decode the body inside the write, so that only one decoded document is in memory.
     return this.write(request, (doc) => {
       let wanted: Doc;
       try {

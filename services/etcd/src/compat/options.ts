@@ -30,7 +30,7 @@ type Source = { readonly type: "flag" | "variable" } | { readonly type: "file"; 
 export class EtcdOptions {
   /** The values by flag name. A boolean flag has the value `true` or `false`. An empty value counts as not given. */
   readonly values: Map<string, string> = new Map();
-  /** For each given setting, its name as the user wrote it, and where. */
+  /** For error messages: how the user spelled each setting, and whether it came from a flag, a variable or a file. */
   private readonly origins = new Map<string, readonly [given: string, source: Source]>();
   /** The given settings that have no effect, grouped by the reason. */
   private readonly unused = new Map<string, Set<string>>();

@@ -199,7 +199,7 @@ class ArrayDraft extends Draft implements Elements {
    * is a sparse array, because a scan fills that much faster than a map.
    */
   private readonly values: unknown[] = [];
-  /** The ids that are in `values`. */
+  /** The ids for which `values` has an entry. Walking that sparse array instead would take time for each gap. */
   private readonly ids: number[] = [];
   /** The leaf of the last element that was read, which a scan needs again for the next one. */
   private leaf: Leaf<unknown> | undefined;

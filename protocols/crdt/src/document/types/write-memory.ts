@@ -19,7 +19,7 @@ const EDITED_CHARACTER_BYTES = 12;
 /** Each level of nesting holds another copy of the values and characters below it. */
 const NESTED_VALUE_BYTES = 16;
 const NESTED_CHARACTER_BYTES = 1;
-/** A word as `wordsOf` finds it. */
+/** Matches the words into which a text is split when it is compared with another (`wordsOf` in json-pieces.ts). */
 const SPACED_WORD = /\S+/g;
 
 /**
